@@ -5,14 +5,17 @@
 #include <stddef.h>
 #include <sys/mman.h>
 
-/* A database reserves more addresses than valgrind has. What is stored here stays far below 4 GiB. */
+/*
+ * Caps huge mappings at 4 GiB, since the database reserves more address space than valgrind offers. The benchmark
+ * stores far less than that.
+ */
 void *mmap(void *address, size_t length, int protection, int flags, int file, off_t offset) {
     static void *(*next)(void *, size_t, int, int, int, off_t);
     if (!next) next = (void *(*)(void *, size_t, int, int, int, off_t))dlsym(RTLD_NEXT, "mmap");
     return next(address, length > (64UL << 30) ? 4UL << 30 : length, protection, flags, file, offset);
 }
 
-/* valgrind writes to the mask that it is given, and libdispatch gives one that is read-only. */
+/* Passes a copy of the mask, since valgrind writes to it and libdispatch passes a read-only one. */
 int sigsuspend(const sigset_t *mask) {
     static int (*next)(const sigset_t *);
     if (!next) next = (int (*)(const sigset_t *))dlsym(RTLD_NEXT, "sigsuspend");

@@ -1,9 +1,12 @@
-/* Makes each connection of wrk that of a new process, which has no TLS session to resume. Built by measure/fleet_turn.py and loaded with LD_PRELOAD. */
+/*
+ * Disables TLS session resumption in wrk, so each connection looks like a new process. Built by measure/fleet_turn.py
+ * and loaded with LD_PRELOAD.
+ */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <stddef.h>
 
-/* wrk calls this between two connections, and it keeps the session (SSL_clear(3)). */
+/* wrk calls SSL_clear(3) between connections, which would keep the session. This wrapper drops the session first. */
 int SSL_clear(void *ssl) {
     static int (*next)(void *), (*set_session)(void *, void *);
     if (!next) {

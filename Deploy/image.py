@@ -1,8 +1,9 @@
-"""A container image out of one layer, as an archive that podman, skopeo and `docker load` read. Needs no daemon.
+"""Builds a single-layer container image that podman, skopeo and `docker load` can read. Needs no daemon.
 
 usage: image.py NAME USER FOLDER LAYER VERSION ARCHITECTURE TIME DIRECTORY
 
-USER is the number of who runs it and writes to FOLDER; LAYER is a tar archive, TIME in seconds since 1970; DIRECTORY gets the image's files
+USER is the numeric ID of the user that runs the image and writes to FOLDER. LAYER is a tar archive. TIME is in seconds
+since 1970. The image's files are written to DIRECTORY.
 """
 from __future__ import annotations
 
@@ -15,8 +16,8 @@ from pathlib import Path
 from typing import Any
 
 
-def service(image: str, folder: str) -> dict[str, Any]:
-    """What the image runs."""
+def service_config(image: str, folder: str) -> dict[str, Any]:
+    """Returns the command, environment and ports of the image's configuration."""
     variables = ["PATH=/usr/bin", "SWIFT_BACKTRACE=enable=no"]
     if image == "conclave-runner":
         return {"Cmd": ["function", "runner", f"--work-dir={folder}"], "Env": variables}
@@ -34,36 +35,37 @@ def main(image: str, user: str, folder: str, layer: str, version: str, architect
         return {"mediaType": f"application/vnd.oci.image.{kind}", "digest": f"sha256:{digest}", "size": len(content)}
 
     def write(name: str, value: Any) -> None:
-        (root / name).write_bytes(encoded(value))
+        (root / name).write_bytes(json_bytes(value))
 
     archive = Path(layer).read_bytes()
     packed = add(gzip.compress(archive, mtime=0), "layer.v1.tar+gzip")
     created = datetime.fromtimestamp(int(time), timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
-    about = {f"org.opencontainers.image.{name}": value for name, value in {"title": image, "version": version, "licenses": "Apache-2.0"}.items()}
-    config = add(encoded({
+    labels = {f"org.opencontainers.image.{name}": value for name, value in {"title": image, "version": version, "licenses": "Apache-2.0"}.items()}
+    config = add(json_bytes({
         "created": created, "architecture": architecture, "os": "linux",
         "config": {
-            "User": f"{user}:{user}", "Entrypoint": ["/usr/bin/conclave"], "Labels": about, "StopSignal": "SIGTERM",
-            "Volumes": {folder: {}}, **service(image, folder),
+            "User": f"{user}:{user}", "Entrypoint": ["/usr/bin/conclave"], "Labels": labels, "StopSignal": "SIGTERM",
+            "Volumes": {folder: {}}, **service_config(image, folder),
         },
         "rootfs": {"type": "layers", "diff_ids": [f"sha256:{hashlib.sha256(archive).hexdigest()}"]},
         "history": [{"created": created, "created_by": "./Deploy/build"}],
     }), "config.v1+json")
-    manifest = add(encoded({"schemaVersion": 2, "config": config, "layers": [packed], "annotations": about}), "manifest.v1+json")
-    # The second is the standard's and has room for the tag alone; Docker, containerd and podman name the image by the first.
+    manifest = add(json_bytes({"schemaVersion": 2, "config": config, "layers": [packed], "annotations": labels}), "manifest.v1+json")
+    # Docker, containerd and podman name the image by the first annotation. The second is the OCI standard's, and holds
+    # only the tag.
     names = {"io.containerd.image.name": f"docker.io/library/{image}:{version}", "org.opencontainers.image.ref.name": version}
     named = {**manifest, "annotations": names}
     write("oci-layout", {"imageLayoutVersion": "1.0.0"})
     write("index.json", {"schemaVersion": 2, "manifests": [named]})
-    # What `docker load` read before it knew the layout above.
-    write("manifest.json", [{"Config": path(config), "RepoTags": [f"{image}:{version}"], "Layers": [path(packed)]}])
+    # For versions of `docker load` that predate support for the OCI layout.
+    write("manifest.json", [{"Config": blob_path(config), "RepoTags": [f"{image}:{version}"], "Layers": [blob_path(packed)]}])
 
 
-def encoded(value: Any) -> bytes:
+def json_bytes(value: Any) -> bytes:
     return json.dumps(value, sort_keys=True, separators=(",", ":")).encode()
 
 
-def path(blob: dict[str, Any]) -> str:
+def blob_path(blob: dict[str, Any]) -> str:
     return f"blobs/{blob['digest'].replace(':', '/')}"
 
 

@@ -1,6 +1,6 @@
-"""Man pages, made from what the program says of itself.
+"""Generates one man page per command from the executable's own help.
 
-usage: manual.py EXECUTABLE DIRECTORY DATE     a page for each command
+usage: manual.py EXECUTABLE DIRECTORY DATE
 """
 from __future__ import annotations
 
@@ -12,30 +12,31 @@ from pathlib import Path
 from typing import Any
 
 
-def plain(text: str) -> str:
-    """As roff prints it unchanged. A line that begins with a dot or a quote would be a request."""
+def escape(text: str) -> str:
+    """Escapes text so that roff prints it literally. Roff treats a line that starts with a dot or a quote as a request.
+    """
     escaped = text.replace("\\", "\\e").replace("-", "\\-").replace("'", "\\(aq").replace("^", "\\(ha").replace("~", "\\(ti")
     return "\n".join("\\&" + line if line.startswith(".") else line for line in escaped.splitlines())
 
 
-def flag(argument: dict[str, Any]) -> str:
-    """As one types it."""
-    value = f"\\fI{plain(argument['valueName'])}\\fR"
+def syntax(argument: dict[str, Any]) -> str:
+    """Formats an argument as it is typed on the command line."""
+    value = f"\\fI{escape(argument['valueName'])}\\fR"
     if argument["kind"] == "positional":
         return value
     names = [("--" if name["kind"] == "long" else "-") + name["name"] for name in argument["names"]]
-    bold = ", ".join(f"\\fB{plain(name)}\\fR" for name in names)
+    bold = ", ".join(f"\\fB{escape(name)}\\fR" for name in names)
     return f"{bold} {value}" if argument["kind"] == "option" else bold
 
 
-def meaning(argument: dict[str, Any]) -> str:
+def help_text(argument: dict[str, Any]) -> str:
     notes = ["Repeatable."] if argument["isRepeating"] and "Repeatable" not in argument.get("abstract", "") else []
     notes += [f"(default: {argument['defaultValue']})"] if "defaultValue" in argument else []
     return " ".join([argument.get("abstract", ""), *notes])
 
 
 def entry(head: str, text: str) -> str:
-    return f".TP\n{head}\n{plain(text)}"
+    return f".TP\n{head}\n{escape(text)}"
 
 
 def page(command: dict[str, Any], parents: list[str], date: str, version: str) -> str:
@@ -43,23 +44,23 @@ def page(command: dict[str, Any], parents: list[str], date: str, version: str) -
     name = "-".join(words)
     arguments = [argument for argument in command.get("arguments", []) if argument["shouldDisplay"]]
     children = [child for child in command.get("subcommands", []) if child["commandName"] != "help"]
-    usage = [flag(argument) if not argument["isOptional"] else f"[{flag(argument)}]" for argument in arguments]
+    usage = [syntax(argument) if not argument["isOptional"] else f"[{syntax(argument)}]" for argument in arguments]
     lines = [
-        f'.TH {plain(name.upper())} 1 {date} "conclave {version}"',
-        ".SH NAME", f"{plain(name)} \\- {plain(command.get('abstract', '').rstrip('.'))}",
-        ".SH SYNOPSIS", f".B {plain(' '.join(words))}", *usage, *(["\\fICOMMAND\\fR ..."] if children else []),
+        f'.TH {escape(name.upper())} 1 {date} "conclave {version}"',
+        ".SH NAME", f"{escape(name)} \\- {escape(command.get('abstract', '').rstrip('.'))}",
+        ".SH SYNOPSIS", f".B {escape(' '.join(words))}", *usage, *(["\\fICOMMAND\\fR ..."] if children else []),
     ]
     description, _, example = command.get("discussion", "").partition("Example:\n")
     if description:
-        lines += [".SH DESCRIPTION", plain(description.rstrip())]
+        lines += [".SH DESCRIPTION", escape(description.rstrip())]
     if arguments:
-        lines += [".SH OPTIONS", *(entry(flag(argument), meaning(argument)) for argument in arguments)]
+        lines += [".SH OPTIONS", *(entry(syntax(argument), help_text(argument)) for argument in arguments)]
     if children:
-        lines += [".SH COMMANDS", *(entry(f".BR {plain(name + '-' + child['commandName'])} (1)", child.get("abstract", "")) for child in children)]
+        lines += [".SH COMMANDS", *(entry(f".BR {escape(name + '-' + child['commandName'])} (1)", child.get("abstract", "")) for child in children)]
     if example:
-        lines += [".SH EXAMPLE", plain(example.strip())]
+        lines += [".SH EXAMPLE", escape(example.strip())]
     if parents:
-        lines += [".SH SEE ALSO", f".BR {plain('-'.join(parents))} (1)"]
+        lines += [".SH SEE ALSO", f".BR {escape('-'.join(parents))} (1)"]
     return "\n".join(lines) + "\n"
 
 
@@ -72,11 +73,11 @@ def pages(command: dict[str, Any], parents: list[str], date: str, version: str) 
 
 
 def main(executable: str, directory: str, date: str) -> None:
-    def ask(option: str) -> str:
+    def output_of(option: str) -> str:
         return subprocess.run([executable, option], check=True, capture_output=True, text=True).stdout
 
-    described = json.loads(ask("--experimental-dump-help"))
-    for name, text in pages(described["command"], [], date, ask("--version").strip()):
+    described = json.loads(output_of("--experimental-dump-help"))
+    for name, text in pages(described["command"], [], date, output_of("--version").strip()):
         (Path(directory) / name).write_text(text)
 
 

@@ -1,4 +1,6 @@
-"""Checks that what comments cite is in docs/reference: sections ("behaviour 3.4", "iam.md section 2.6") and rules ("threat model N15", "V14")."""
+"""Checks that sections ("behaviour 3.4", "iam.md section 2.6") and rules ("threat model N15", "V14") cited in comments
+exist in docs/reference.
+"""
 
 from __future__ import annotations
 
@@ -15,16 +17,19 @@ NICKNAMES = {"behaviour": "secretsmanager-behaviour", "reference,": "secretsmana
 NAME = "|".join([*(rf"{re.escape(page)}\.md" for page in PAGES), *NICKNAMES])
 PLACE = r"(?:decision |§|[A-Z])?\d+(?:\.\d+)?"
 FILLER = r"(?:sections? |contracts |labels )?"
-# A page, then a list of places in it. The manual has pages of the same names, which are cited with their folder.
+# Matches a page name followed by a list of places in it. The manual's pages of the same names are cited with their
+# folder, and are excluded.
 CITATION = re.compile(rf"(?<![\w-])(?<!run/)(?<!use/)({NAME})`?,? ({FILLER}{PLACE}(?:(?:, | and | to |; |[-–]){FILLER}{PLACE})*)", re.IGNORECASE)
-# The consensus and its tests also cite contracts, invariants and scenarios without naming the page.
+# The consensus code and its tests also cite contracts, invariants and scenarios without naming the page.
 RULE = re.compile(r"(?<![\w-])([CV]\d\d?|[EHTO](?!00)\d\d|B\d\d?)\b")
 CONSENSUS = re.compile(r"/(Engine|Proof)/")
 COMMENT = re.compile(r"(?://|#) (.*)")
 
 
 def places(page: str) -> set[str]:
-    """Headings, numbered items as "SECTION.ITEM", and rules that begin a row or a paragraph."""
+    """Returns a page's citable places: numbered headings, numbered items as "SECTION.ITEM", and rules that begin a
+    table row or paragraph.
+    """
     found: set[str] = set()
     section = ""
     for line in page.splitlines():
@@ -39,7 +44,7 @@ def places(page: str) -> set[str]:
 
 
 def citations(path: str, line: str) -> Iterator[tuple[str, str]]:
-    """Each as its page and its place."""
+    """Yields the page and place of each citation in a line."""
     for name, cited in CITATION.findall(line):
         page = NICKNAMES.get(name.lower(), name.lower().removesuffix(".md"))
         yield from ((page, place.removeprefix("§")) for place in re.findall(PLACE, cited))

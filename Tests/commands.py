@@ -20,7 +20,7 @@ Command = dict[str, Any]
 
 # Flags of other programs that a page mentions without their command.
 FOREIGN = {"--force-overwrite-replica-secret", "--log-raw", "--no-rotate-immediately", "--events", "--whole-coverage"}
-# The subcommand that runs when none is named. The dump of the help leaves that out.
+# The default subcommand of each command, which the help dump omits.
 DEFAULTS = {"agent": "run", "pods": "show"}
 # ArgumentParser accepts these without listing them.
 BUILT_IN = {"--generate-completion-script", "--experimental-dump-help"}
@@ -43,7 +43,7 @@ def accepted(command: Command) -> set[str]:
 
 
 def mistakes(command: Command, path: str, words: list[str]) -> Iterator[str]:
-    """In the words that follow `path`. `on|off` names two subcommands."""
+    """Yields the errors in `words`, which follow the command `path`. A word like `on|off` names two subcommands."""
     children = subcommands(command)
     if children and words and re.fullmatch(r"[a-z][a-z|-]*", words[0]):
         for name in words[0].split("|"):
@@ -51,12 +51,16 @@ def mistakes(command: Command, path: str, words: list[str]) -> Iterator[str]:
                 yield from mistakes(children[name], f"{path} {name}", words[1:])
             else:
                 yield f"there is no command '{path} {name}'"
-    elif not (children and words and not words[0].startswith("-")):  # which is a placeholder for a subcommand
+    elif not (children and words and not words[0].startswith("-")):  # Skips a placeholder for a subcommand.
         yield from (f"'{path}' has no {flag}" for flag in flags(words) if flag not in accepted(command))
 
 
 def line_mistakes(program: Command, line: str) -> Iterator[str]:
-    """`conclave` is also a user, a service and a namespace, so after another word it counts only before a subcommand."""
+    """Yields the errors in one line of shell.
+
+    `conclave` is also the name of a user, a service and a namespace, so in mid-command it counts as the program only if
+    a subcommand follows.
+    """
     groups = subcommands(program)
     for words in commands(line):
         words = [word.strip("[],") for word in words]
@@ -65,13 +69,15 @@ def line_mistakes(program: Command, line: str) -> Iterator[str]:
                 yield from mistakes(program, "conclave", words[place + 1 :])
                 break
         else:
-            # Prose leaves out the program's name: `rotation check`.
+            # Prose may omit the program's name, as in `rotation check`.
             if len(words) > 1 and words[0] in groups and words[1] in subcommands(groups[words[0]]):
                 yield from mistakes(program, "conclave", words)
 
 
 def page_mistakes(program: Command, text: str, known: set[str]) -> Iterator[str]:
-    """A flag that stands alone must be `known`, or appear in some command on its page."""
+    """Yields the errors in a page. A flag without a command must be in `known`, or appear in some command on the same
+    page.
+    """
     lines = list(code(text))
     shown = {flag for line in lines if not line.startswith("--") for flag in re.findall(r"--[\w-]+", line)}
     for line in lines:
@@ -81,7 +87,8 @@ def page_mistakes(program: Command, text: str, known: set[str]) -> Iterator[str]
 
 
 def help_mistakes(program: Command, command: Command) -> Iterator[str]:
-    """An example is a line of its own. Within a sentence, a command is in quotes."""
+    """Yields the errors in a command's help. Examples stand on their own lines; commands within a sentence are quoted.
+    """
     for part in (command, *command.get("arguments", [])):
         for line in re.sub(r"\\\n\s*", "", f"{part.get('abstract', '')}\n{part.get('discussion', '')}").splitlines():
             is_example = line.startswith((" ", "conclave "))

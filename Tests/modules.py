@@ -1,7 +1,7 @@
-"""Holds the sources to the picture of the modules in docs/develop/architecture.md.
+"""Checks the source modules against the picture (the module diagram) in docs/develop/architecture.md.
 
-The picture is the first `text` block of that page. A line has a folder of Sources/ and modules in it; a line that begins with a blank continues the
-folder above. A module may import only modules on lower lines.
+The picture is the first `text` block of that page. Each line has a folder of Sources/ followed by its modules; an
+indented line continues the folder above. A module may import only modules on lower lines.
 """
 
 from __future__ import annotations
@@ -13,21 +13,21 @@ from dataclasses import dataclass
 from pathlib import Path
 
 PAGE = "docs/develop/architecture.md"
-# These compile while NIO does.
+# These modules must not depend on NIO, so that they compile in parallel with it.
 WITHOUT_NIO = ("Encodings", "Crypto", "Keyring", "AuditRecords", "State")
-# The keyring's functions that encrypt or open a secret's value, and the only folders that may call them.
+# The keyring functions that encrypt or decrypt a secret's value, and the only folders that may call them.
 VALUE_CALL = re.compile(r"\bValueContext\b|[kK]ey(ring|s)\.(encrypt|decrypt|rewrap)\(")
 VALUE_FOLDERS = ("Sources/Storage/Keyring", "Sources/Capabilities/ParameterStore/Values", "Sources/Capabilities/Secrets/Values")
-# What would give the consensus core a clock, I/O, a thread or randomness of its own.
+# Constructs that would give the consensus core its own clock, I/O, thread or randomness.
 IMPURE = re.compile(r"\bimport |\b(Continuous|Suspending)Clock\b|\bTask\b|\basync\b|\.(random|shuffle)\w*\(|SystemRandom")
 
-# Also `@testable import A`, `package import A` and `import struct A.B`.
+# Also matches `@testable import A`, `package import A` and `import struct A.B`.
 IMPORT = re.compile(r"^[ \t]*(?:@\S+ +)*(?:\w+ +)?import +(?:(?:class|enum|func|let|protocol|struct|typealias|var) +)?(\w+)", re.MULTILINE)
 
 
 @dataclass
-class Place:
-    """Where the picture has a module. Line 0 is the highest."""
+class Position:
+    """A module's position in the picture. Line 0 is the top line."""
 
     folder: str
     line: int
@@ -40,14 +40,14 @@ class Module:
     imports: dict[str, Path]
 
 
-def read_picture(page: str) -> Iterator[tuple[str, Place]]:
+def read_picture(page: str) -> Iterator[tuple[str, Position]]:
     block = re.search(r"^```text\n(.*?)^```", page, re.MULTILINE | re.DOTALL)
     folder = ""
     for number, line in enumerate(block[1].splitlines() if block else []):
         names = line.split()
         if line[:1].strip():
             folder = names.pop(0)
-        yield from ((name, Place(folder, number)) for name in names)
+        yield from ((name, Position(folder, number)) for name in names)
 
 
 def read_modules(root: Path) -> dict[str, Module]:
@@ -58,7 +58,7 @@ def read_modules(root: Path) -> dict[str, Module]:
     return modules
 
 
-def misdrawn(modules: dict[str, Module], picture: list[tuple[str, Place]]) -> Iterator[str]:
+def picture_mismatches(modules: dict[str, Module], picture: list[tuple[str, Position]]) -> Iterator[str]:
     for name, place in picture:
         if name not in modules or modules[name].folder != place.folder:
             yield f"{PAGE}: the picture has {name}, but there is no Sources/{place.folder}/{name}"
@@ -68,7 +68,7 @@ def misdrawn(modules: dict[str, Module], picture: list[tuple[str, Place]]) -> It
             yield f"{PAGE}: the picture {'repeats' if name in drawn else 'lacks'} {name}"
 
 
-def upward_imports(modules: dict[str, Module], places: dict[str, Place]) -> Iterator[str]:
+def upward_imports(modules: dict[str, Module], places: dict[str, Position]) -> Iterator[str]:
     for name, module in modules.items():
         for other, file in module.imports.items():
             if other in modules and (module.folder, modules[other].folder) == ("Kernel", "Capabilities"):
@@ -77,15 +77,15 @@ def upward_imports(modules: dict[str, Module], places: dict[str, Place]) -> Iter
                 yield f"{file}: {name} imports {other}, which {PAGE} does not draw below it"
 
 
-def way_to_nio(modules: dict[str, Module], start: str) -> list[str]:
-    """The shortest chain of imports from a module to one of NIO's; empty if there is none."""
-    ways, seen = [[start]], {start}
-    while ways:
-        way = ways.pop(0)
-        if way[-1].lstrip("_C").startswith("NIO"):
-            return way
-        further = sorted(modules[way[-1]].imports.keys() - seen) if way[-1] in modules else []
-        ways += [[*way, name] for name in further]
+def import_chain_to_nio(modules: dict[str, Module], start: str) -> list[str]:
+    """Returns the shortest chain of imports from a module to a NIO module, or an empty list if there is none."""
+    chains, seen = [[start]], {start}
+    while chains:
+        chain = chains.pop(0)
+        if chain[-1].lstrip("_C").startswith("NIO"):
+            return chain
+        further = sorted(modules[chain[-1]].imports.keys() - seen) if chain[-1] in modules else []
+        chains += [[*chain, name] for name in further]
         seen.update(further)
     return []
 
@@ -109,13 +109,13 @@ def impurities(root: Path) -> Iterator[str]:
 def problems(root: Path) -> Iterator[str]:
     modules, picture = read_modules(root), list(read_picture((root / PAGE).read_text()))
     if picture:
-        yield from misdrawn(modules, picture)
+        yield from picture_mismatches(modules, picture)
     else:
         yield f"{PAGE}: there is no picture of the modules in a `text` block"
     yield from upward_imports(modules, dict(picture))
     for name in WITHOUT_NIO:
-        if way := way_to_nio(modules, name):
-            yield f"{name} must not depend on NIO: {' imports '.join(way)}"
+        if chain := import_chain_to_nio(modules, name):
+            yield f"{name} must not depend on NIO: {' imports '.join(chain)}"
     yield from stray_value_calls(root)
     yield from impurities(root)
 

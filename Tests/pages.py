@@ -1,6 +1,7 @@
-"""Checks that what the pages name exists: the targets of links, files, the functions in tables, and the flags of scripts.
+"""Checks that everything the docs refer to exists: link targets, files, functions in tables, and script flags.
 
-It also checks the links from code to pages, and that the index lists every page. commands.py checks what needs the executable.
+It also checks links from code to pages, and that the index lists every page. Checks that need the executable are in
+commands.py.
 """
 
 from __future__ import annotations
@@ -15,14 +16,14 @@ from pathlib import Path
 from printed import ROOT, code, commands, flags, pages, prose
 
 FOLDERS = ("Sources", "Deploy", "Cluster", "Benchmarks", "Tests")
-# The scripts that pass their arguments on, and where those are parsed.
+# Scripts that forward their arguments, mapped to the folder with the code that parses them.
 PARSERS = {"Cluster/chaos": "Cluster/harness", "Benchmarks/run": "Benchmarks/measure"}
-# Its pages are made up.
+# Excluded from the checks, because it refers to made-up pages.
 OWN_TEST = "Tests/test_pages.py"
 
 
 def tree(root: Path) -> list[str]:
-    """The paths of all files and folders, without what builds and tools leave behind."""
+    """Returns the paths of all files and folders, excluding build output and tool caches."""
     found = [path.name for path in root.iterdir()]
     for top in (*FOLDERS, "docs"):
         for folder, folders, names in os.walk(root / top):
@@ -32,7 +33,7 @@ def tree(root: Path) -> list[str]:
 
 
 def anchors(page: Path) -> set[str]:
-    """As GitHub makes them of headings."""
+    """Returns the anchors that GitHub generates for a page's headings."""
     headings = re.findall(r"^#+ (.+)$", prose(page.read_text()), re.MULTILINE)
     return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
@@ -42,7 +43,7 @@ def exists(file: Path, anchor: str) -> bool:
 
 
 def links(page: Path) -> Iterator[tuple[Path, str, str]]:
-    """The file, the anchor and the text of each link or picture within the tree."""
+    """Yields the file, anchor and raw target of each link or image that points into the repository."""
     for target in re.findall(r"""(?:\]\(|<img src=")(?!https?:)([^)"]+)""", re.sub(r"`[^`\n]+`", "", prose(page.read_text()))):
         path, _, anchor = target.partition("#")
         yield (page.parent / path).resolve() if path else page, anchor, target
@@ -53,14 +54,18 @@ def broken_links(page: Path) -> Iterator[str]:
 
 
 def broken_references(root: Path, file: Path) -> Iterator[str]:
-    """Comments, messages and alerts name a page by its path from the root."""
+    """Yields broken page references in a file. Comments, messages and alerts refer to a page by its path from the root.
+    """
     for path, anchor in re.findall(r"\b(docs/[\w/-]+\.md)(?:#([\w-]+))?", file.read_text(errors="replace")):
         if not exists(root / path, anchor):
             yield f"'{path}{'#' if anchor else ''}{anchor}' leads nowhere"
 
 
 def missing_files(page: Path, paths: list[str]) -> Iterator[str]:
-    """Paths from the root, and names of Swift files and tests from any folder on. `*` and NAME stand for anything."""
+    """Yields an error for each file that a page mentions but that does not exist.
+
+    Paths start at the root, except that Swift files and tests may start at any folder. `*` and NAME are wildcards.
+    """
     from_root = rf"(?<![\w/.$-])(?:\./)?((?:{'|'.join(FOLDERS)}|docs)/[\w/.+*-]*[\w*])"
     by_name = r"(?<![\w/.+*-])([\w/+*-]+\.swift|test_[\w*]+\.py)\b"
     for line in code(page.read_text()):
@@ -71,7 +76,9 @@ def missing_files(page: Path, paths: list[str]) -> Iterator[str]:
 
 
 def script_flags(root: Path, script: str) -> set[str]:
-    """Those that a script compares its arguments with, and those of the Python program behind it."""
+    """Returns the flags that a script compares its arguments with, plus those of the Python program that it forwards
+    them to.
+    """
     text = (root / script).read_text()
     accepted = [*re.findall(r"^\s*(-[\w\s|=*-]+)\)", text, re.MULTILINE), *re.findall(r"[=!]= \"?(--[\w-]+)", text)]
     for file in (root / PARSERS[script]).glob("*.py") if script in PARSERS else ():
@@ -88,7 +95,9 @@ def unknown_script_flags(root: Path, page: Path) -> Iterator[str]:
 
 
 def files(sources: Path, cell: str) -> list[Path]:
-    """Those that a cell names, each from its module on. One without a folder lies beside the one before it."""
+    """Returns the Swift files in a table cell. Paths start at the module; a bare name is in the same folder as the
+    previous file.
+    """
     found: list[Path] = []
     for name in re.findall(r"`([\w/+\-]+\.swift)`", cell):
         found.append(found[-1].with_name(name) if "/" not in name and found else next(sources.glob(f"*/{name}"), sources / name))
@@ -111,7 +120,7 @@ def broken_tables(root: Path, page: Path) -> Iterator[str]:
 
 
 def unlisted(root: Path) -> Iterator[str]:
-    """docs/reference has an index of its own."""
+    """Yields an error for each page that no index lists. docs/reference has its own index."""
     listed = {file for index in root.glob("docs/**/README.md") for file, _, _ in links(index)} | {root / "docs/README.md"}
     return (f"{page.relative_to(root)}: no index lists this page" for page in sorted(root.glob("docs/**/*.md")) if page not in listed)
 

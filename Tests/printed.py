@@ -1,4 +1,4 @@
-"""The pages of a tree, and the code that they print."""
+"""Helpers that find the documentation pages and extract the code shown in them."""
 
 from __future__ import annotations
 
@@ -19,7 +19,8 @@ def prose(text: str) -> str:
 
 
 def code(text: str) -> Iterator[str]:
-    """Each line of a fenced or indented block, joined with its continuation lines, and each span in backticks."""
+    """Yields each line of a fenced or indented block, joined with its continuation lines, and each span in backticks.
+    """
     text = re.sub(r"\\\n\s*", "", text)
     for block in FENCED.findall(text):
         yield from (line.strip() for line in block.splitlines())
@@ -31,7 +32,9 @@ def code(text: str) -> Iterator[str]:
 
 
 def commands(line: str) -> Iterator[list[str]]:
-    """The words of each simple command in a line of shell. A quoted text is one word, and is searched for commands too."""
+    """Yields the words of each simple command in a line of shell. A quoted string is one word, and is also searched for
+    commands.
+    """
     words: list[str] = []
     for word in re.findall(r"""'[^']*'|"[^"]*"|\$\(|[();]|[^\s();'"]+""", line):
         if word.startswith("#"):
@@ -47,6 +50,6 @@ def commands(line: str) -> Iterator[list[str]]:
 
 
 def flags(words: list[str]) -> list[str]:
-    """The long ones, up to a `--`. Brackets and commas are those of a usage line or a YAML list."""
+    """Returns the long flags before any `--`. Ignores the brackets and commas of a usage line or a YAML list."""
     own = words[: words.index("--")] if "--" in words else words
     return [flag for word in own for flag in re.findall(r"(?:^\[?|\|)(--[a-z][\w-]*)", word)]

@@ -1,4 +1,6 @@
-"""Checks the table of promises in docs/develop/testing.md: each emergency and capability has a row, and the default run has each test."""
+"""Checks the table of promises in docs/develop/testing.md: each emergency and capability has a row, and each listed
+test is in the default run.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +14,7 @@ from pathlib import Path
 from pages import anchors
 
 PAGE = "docs/develop/testing.md"
-# A file's path below Tests/, and a function in it.
+# Matches a test reference: a file's path below Tests/, and a function in that file.
 TEST = re.compile(r"`([\w/]+\.(?:py|swift))::([\w ]+)`")
 
 
@@ -33,7 +35,7 @@ def required_rows(root: Path) -> Iterator[str]:
 def default_python_tests(root: Path, files: set[str]) -> Iterator[tuple[str, str]]:
     """Asks pytest which tests of these files the default run selects."""
     environment = {name: value for name, value in os.environ.items() if name != "CONCLAVE_LONG"}
-    # Collecting runs no executable, and lint may come before the first build.
+    # Collecting tests does not run the executable, and lint may run before the first build.
     environment["CONCLAVE_BINARY"] = "conclave"
     for suite in {Path(file).parent for file in files}:
         names = [Path(file).name for file in files if Path(file).parent == suite]
@@ -46,7 +48,7 @@ def default_python_tests(root: Path, files: set[str]) -> Iterator[tuple[str, str
 
 
 def default_swift_tests(root: Path, files: set[str]) -> Iterator[tuple[str, str]]:
-    """A Swift test counts only if nothing in its file runs conditionally."""
+    """Yields the Swift tests in these files, skipping any file that enables or disables a test conditionally."""
     for file in files:
         text = (root / "Tests" / file).read_text()
         if not re.search(r"\.(enabled|disabled)\b", text):

@@ -1,7 +1,8 @@
 # Counts the results of ./Tests/run, which sources this file, and prints its summary.
 # shellcheck shell=bash
 
-# count NAME STATUS PASSED FAILED SKIPPED: a runner that ended badly without a failed test, or that found no test, counts as one failure.
+# count NAME STATUS PASSED FAILED SKIPPED: records a test runner's results. A runner that exited with an error but no
+# failed test, or that found no tests, counts as one failure.
 count() {
     local name="$1" status="$2" passed="$3" failed="$4" skipped="$5"
     if ((failed == 0 && (status != 0 || passed + skipped == 0))); then
@@ -12,7 +13,7 @@ count() {
     echo "$name: $passed passed, $failed failed, $skipped skipped"
 }
 
-# count_report NAME STATUS swift|pytest FILE
+# count_report NAME STATUS swift|pytest FILE: records the results in a test report file.
 count_report() {
     local numbers strict=()
     ((!is_all)) || strict=(--strict)
@@ -28,12 +29,12 @@ count_command() {
     count "$1" "$status" "$((status == 0))" 0 0
 }
 
-# Prints the seconds that the machine's processors have worked, added up.
+# Prints the total busy time of all CPUs, in seconds.
 busy_seconds() {
     awk -v ticks="$(getconf CLK_TCK)" '$1 == "cpu" { printf "%.1f", ($2 + $3 + $4 + $7 + $8) / ticks }' /proc/stat
 }
 
-# step "PART..." TITLE COMMAND...: runs and times the command if one of these parts is chosen.
+# step "PART..." TITLE COMMAND...: runs and times the command if any of these parts is selected.
 steps=0
 step() {
     # shellcheck disable=SC2086 # several words
@@ -46,7 +47,8 @@ step() {
     end "done"
 }
 
-# Background work shows in the busy cores of the steps beside it. Its own step has only the time that was waited for it.
+# Prints the time per step. Background work counts toward the busy cores of the steps that run alongside it; its own
+# step shows only the time spent waiting for it.
 show_minutes() {
     awk -F '\t' -v cores="$(nproc)" '
         function row(seconds, busy, title) { printf "%7.1f  %11.1f  %s\n", seconds / 60, busy / seconds, title }
@@ -56,7 +58,7 @@ show_minutes() {
         END { if (seconds) row(seconds, busy, "in all, on " cores " cores") }' "$scratch/minutes"
 }
 
-# Repeats what was skipped and what failed, and exits.
+# Prints the summary, including skipped and failed tests, and exits.
 conclude() {
     local passed failed skipped
     touch "$scratch/counts"

@@ -1,4 +1,4 @@
-"""modules.py passes a small tree that is in order, and names each fault that is put into it. ./Tests/lint runs this."""
+"""Tests that modules.py accepts a small valid tree and reports each injected fault. ./Tests/lint runs this."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ SOURCES = {
 }
 
 
-def found(more: dict[str, str], picture: str = PICTURE) -> str:
+def check(more: dict[str, str], picture: str = PICTURE) -> str:
     with tempfile.TemporaryDirectory() as folder:
         files = {f"Sources/{path}": text for path, text in {**SOURCES, **more}.items()}
         for path, text in {**files, PAGE: f"# Architecture\n\n```text\n{picture}```\n"}.items():
@@ -35,35 +35,35 @@ def found(more: dict[str, str], picture: str = PICTURE) -> str:
 
 
 class ModulesTest(unittest.TestCase):
-    def test_a_tree_in_order_passes(self) -> None:
-        self.assertEqual(found({}), "")
+    def test_valid_tree_passes(self) -> None:
+        self.assertEqual(check({}), "")
 
-    def test_the_picture_has_each_module_once_and_in_its_folder(self) -> None:
-        self.assertIn("lacks KMS", found({"Capabilities/KMS/A.swift": ""}))
-        self.assertIn("repeats Crypto", found({}, PICTURE + " Crypto\n"))
-        self.assertIn("no Sources/Base/Gone", found({}, PICTURE + " Gone\n"))
-        self.assertIn("no Sources/Engine/State", found({}, PICTURE.replace("Kernel", "Engine")))
-        self.assertIn("no picture", found({}, ""))
+    def test_picture_lists_each_module_once_in_its_folder(self) -> None:
+        self.assertIn("lacks KMS", check({"Capabilities/KMS/A.swift": ""}))
+        self.assertIn("repeats Crypto", check({}, PICTURE + " Crypto\n"))
+        self.assertIn("no Sources/Base/Gone", check({}, PICTURE + " Gone\n"))
+        self.assertIn("no Sources/Engine/State", check({}, PICTURE.replace("Kernel", "Engine")))
+        self.assertIn("no picture", check({}, ""))
 
     def test_a_module_imports_only_from_lower_lines(self) -> None:
         for line in ("import Rotation", "@preconcurrency package import Rotation", "internal import struct Rotation.Schedule"):
-            self.assertIn("Secrets imports Rotation", found({"Capabilities/Secrets/B.swift": line}))
-        self.assertIn("Audit imports Rotation", found({"Capabilities/Audit/B.swift": "import Rotation"}))
+            self.assertIn("Secrets imports Rotation", check({"Capabilities/Secrets/B.swift": line}))
+        self.assertIn("Audit imports Rotation", check({"Capabilities/Audit/B.swift": "import Rotation"}))
 
     def test_the_kernel_imports_no_capability_wherever_it_is_drawn(self) -> None:
         picture = "Kernel API\n" + PICTURE
-        self.assertIn("the kernel imports the capability Audit", found({"Kernel/API/A.swift": "import Audit"}, picture))
+        self.assertIn("the kernel imports the capability Audit", check({"Kernel/API/A.swift": "import Audit"}, picture))
 
-    def test_the_state_does_not_reach_nio(self) -> None:
-        self.assertIn("State imports NIOPosix", found({"Kernel/State/B.swift": "import NIOPosix"}))
-        self.assertIn("State imports TLS imports NIOCore", found({"Kernel/State/B.swift": "import TLS"}))
+    def test_state_does_not_depend_on_nio(self) -> None:
+        self.assertIn("State imports NIOPosix", check({"Kernel/State/B.swift": "import NIOPosix"}))
+        self.assertIn("State imports TLS imports NIOCore", check({"Kernel/State/B.swift": "import TLS"}))
 
     def test_the_consensus_core_is_pure(self) -> None:
         for line in ("internal import Glibc", "let now = ContinuousClock.now", "Task { tick() }", "let timeout = Int.random(in: 1...9)"):
-            self.assertIn("A.swift:1: the consensus core", found({"Engine/Raft/A.swift": line}))
+            self.assertIn("A.swift:1: the consensus core", check({"Engine/Raft/A.swift": line}))
 
-    def test_values_are_opened_in_one_folder(self) -> None:
-        self.assertIn("Secrets/API/A.swift:1: only", found({"Capabilities/Secrets/API/A.swift": "let value = keyring.decrypt(stored)"}))
+    def test_values_are_decrypted_only_in_allowed_folders(self) -> None:
+        self.assertIn("Secrets/API/A.swift:1: only", check({"Capabilities/Secrets/API/A.swift": "let value = keyring.decrypt(stored)"}))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,5 @@
-"""pages.py and commands.py pass a small tree that is in order, and name each fault that is put into it. ./Tests/lint runs this."""
+"""Tests that pages.py and commands.py accept a small valid tree and report each injected fault. ./Tests/lint runs this.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +32,7 @@ def command(name: str, *flags: str, **more: object) -> commands.Command:
     return {"commandName": name, "arguments": [{"names": [{"name": flag}]} for flag in flags], **more}
 
 
-def found(text: str = "", files: dict[str, str] | None = None, example: str = "conclave audit on --data-dir D") -> list[str]:
+def check(text: str = "", files: dict[str, str] | None = None, example: str = "conclave audit on --data-dir D") -> list[str]:
     audit = command("audit", subcommands=[command("on", "data-dir", discussion=f"Example:\n  {example}"), command("off", "data-dir")])
     agent = command("agent", subcommands=[command("run", "listen")])
     with tempfile.TemporaryDirectory() as folder:
@@ -42,11 +43,11 @@ def found(text: str = "", files: dict[str, str] | None = None, example: str = "c
         return [*pages.problems(root), *commands.problems(root, command("conclave", subcommands=[audit, agent]))]
 
 
-class Faults(unittest.TestCase):
-    def test_a_tree_in_order_passes(self) -> None:
-        self.assertEqual(found(), [])
+class PagesTest(unittest.TestCase):
+    def test_valid_tree_passes(self) -> None:
+        self.assertEqual(check(), [])
 
-    def test_each_fault_of_a_page_is_named(self) -> None:
+    def test_each_fault_in_a_page_is_reported(self) -> None:
         for text, problem in {
             "[a](other.md)": "the link to 'other.md' leads nowhere",
             "```sh\n# three\n```\n[a](#three)": "the link to '#three' leads nowhere",
@@ -64,17 +65,17 @@ class Faults(unittest.TestCase):
             "`--node 3`": "no command has --node",
         }.items():
             with self.subTest(text):
-                self.assertEqual(found(text), [f"docs/guide.md: {problem}"])
+                self.assertEqual(check(text), [f"docs/guide.md: {problem}"])
 
-    def test_code_that_names_a_missing_heading(self) -> None:
+    def test_reference_to_a_missing_heading_is_reported(self) -> None:
         alerts = {"Deploy/alerts.yaml": "runbook: docs/guide.md#one-step"}
-        self.assertEqual(found(files=alerts), ["Deploy/alerts.yaml: 'docs/guide.md#one-step' leads nowhere"])
+        self.assertEqual(check(files=alerts), ["Deploy/alerts.yaml: 'docs/guide.md#one-step' leads nowhere"])
 
-    def test_a_page_that_no_index_lists(self) -> None:
-        self.assertEqual(found(files={"docs/new.md": ""}), ["docs/new.md: no index lists this page"])
+    def test_unlisted_page_is_reported(self) -> None:
+        self.assertEqual(check(files={"docs/new.md": ""}), ["docs/new.md: no index lists this page"])
 
-    def test_a_wrong_example_in_the_help(self) -> None:
-        self.assertEqual(found(example="conclave audit on --dir D"), ["conclave audit on --help: 'conclave audit on' has no --dir"])
+    def test_wrong_example_in_the_help_is_reported(self) -> None:
+        self.assertEqual(check(example="conclave audit on --dir D"), ["conclave audit on --help: 'conclave audit on' has no --dir"])
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
-# Installs the optional tools of ./Tests/run, which sources this file. Where one cannot be installed, its tests skip and say how to get it.
-# Tests fetch programs from conda-forge and unpack Debian's servers themselves: see Clients/support/programs.py.
+# Installs the optional tools for ./Tests/run, which sources this file. If a tool cannot be installed, its tests are
+# skipped with installation instructions. Tests fetch programs from conda-forge and unpack Debian's server packages
+# themselves: see Clients/support/programs.py.
 # shellcheck shell=bash
 
 has_program() { PATH="$PATH:/usr/sbin:/sbin" command -v "$1" >/dev/null 2>&1; }
@@ -14,7 +15,7 @@ missing_tools() {
         has_file '/usr/lib/*/libtss2-tcti-swtpm.so.0' || echo libtss2-tcti-swtpm0
     fi
     if is_chosen clients console real deploy; then
-        # These packages have the servers' programs, but start no service.
+        # These packages contain the server binaries, but start no service.
         has_program mariadbd || echo mariadb-server-core mariadb-client-core
         has_program redis-check-rdb || echo redis-tools
     fi
@@ -26,7 +27,7 @@ missing_tools() {
         has_program qemu-aarch64 || echo qemu-user
         [[ -d /usr/lib/gcc-cross/aarch64-linux-gnu && -d /usr/aarch64-linux-gnu/include ]] || echo libc6-dev-arm64-cross libgcc-12-dev-arm64-cross
     fi
-    # Only root can use the rest.
+    # The remaining tools are usable only by root.
     [[ "$(id -u)" == 0 ]] || return 0
     ! is_chosen deploy || has_program debootstrap || echo debootstrap
     ! is_chosen deploy || has_program systemd-nspawn || echo systemd-container
@@ -34,7 +35,7 @@ missing_tools() {
     ! is_chosen clients real kubernetes chaos || fault_packages
 }
 
-# PostgreSQL's package is told meanwhile to create no cluster, so that no server starts.
+# Installs PostgreSQL with automatic cluster creation temporarily disabled, so that no server starts.
 install_postgresql() (
     setting=/etc/postgresql-common/createcluster.d/conclave-tests.conf
     install_packages postgresql-common
@@ -47,7 +48,7 @@ install_tools() {
     missing="$(missing_tools | sort -u)"
     # shellcheck disable=SC2086 # several words
     if [[ -n "$missing" ]] && ! (install_packages $missing); then
-        # One package that this system lacks must not cost the others.
+        # Retry one by one, so that an unavailable package does not block the others.
         ! as_root true 2>/dev/null || for package in $missing; do (install_packages "$package") || true; done
         echo "$without"
     fi

@@ -8,25 +8,26 @@ import Rotation
 import Secrets
 import State
 
-/// What every node does for a PutSecretValue that is committed: opens the entry and applies it to the state.
+/// Measures the work that every node does for a committed PutSecretValue: decrypting the entry and applying it to the
+/// state.
 struct ApplyRun {
     struct Outcome {
         var entries = 0
-        /// Of processor time.
+        /// CPU time.
         var nanoseconds: UInt64 = 0
-        /// Nil when they were not counted.
+        /// Nil if allocations were not counted.
         var allocations: UInt64?
     }
 
     private static let valueByteCount = 1_024
     private static let dayMilliseconds: Int64 = 86_400_000
-    /// Few, so that secrets keep about the number of versions that is asked for.
+    /// Kept low, so that each secret stays close to the requested number of versions.
     private static let rounds = 8
-    /// As many as an apply thread commits at once.
+    /// Matches the number of entries that the apply thread commits at once.
     private static let entriesPerCommit = 512
-    /// The capabilities that take part in the write of a secret.
+    /// The capabilities involved in writing a secret.
     private static let schema = Schema([
-        KMSState.description, SecretsState.description(followers: [RotationFollower(), ReplicasFollower()]), RotationState.description,
+        KMSState.description, SecretsState.description(observers: [RotationSecretObserver(), ReplicasFollower()]), RotationState.description,
         ReplicasState.description,
     ])
 
@@ -37,8 +38,8 @@ struct ApplyRun {
     private var time = Timestamp(millisecondsSince1970: 1_767_225_600_000)
 
     /// - Parameters:
-    ///   - versions: That each secret has, before and all the time.
-    ///   - directory: For the state.
+    ///   - versions: The number of versions that each secret has before and during the run.
+    ///   - directory: Where the state is stored.
     init(secrets count: Int, versions: Int, directory: String) throws {
         var configuration = Environment.Configuration(path: directory)
         configuration.durability = .noMetaSync
@@ -54,28 +55,28 @@ struct ApplyRun {
         }
         try store.environment.write { txn in try store.passMembership([], level: .newest, at: 1, term: 1, in: &txn) }
         _ = try apply(secrets.map { entry(.createSecret(CreateSecret(secret: $0))) })
-        // So many that the state forgets one for each that comes, as in a node that has run for a while.
+        // Fills the deduplication window, so that each new proposal evicts an old one, as on a long-running node.
         for _ in 0..<40 { _ = try apply((0..<Self.entriesPerCommit).map { _ in entry(.recordAccess([], day: time.day)) }) }
-        for _ in 0..<versions { _ = try apply(puts()) }
+        for _ in 0..<versions { _ = try apply(putEntries()) }
         time = time.adding(milliseconds: 2 * Self.dayMilliseconds)
     }
 
-    /// A new version for each secret, some times.
+    /// Adds one version to each secret in every round.
     mutating func run() throws -> Outcome {
         var outcome = Outcome()
         for _ in 0..<Self.rounds {
-            let part = try apply(puts())
+            let part = try apply(putEntries())
             outcome.entries += part.entries
             outcome.nanoseconds += part.nanoseconds
             outcome.allocations = part.allocations.map { $0 + (outcome.allocations ?? 0) }
-            // A full secret loses one that is a day old.
+            // A secret at its version limit can evict only a version that is a day old.
             time = time.adding(milliseconds: Self.dayMilliseconds)
         }
         return outcome
     }
 
-    /// One for each secret, as the log has them.
-    private func puts() -> [[UInt8]] {
+    /// Returns one encrypted PutSecretValue log entry for each secret.
+    private func putEntries() -> [[UInt8]] {
         secrets.map { secret in
             var value = Keyring.randomIdentifier()
             value = String(repeating: value, count: Self.valueByteCount / value.utf8.count)
@@ -96,8 +97,8 @@ struct ApplyRun {
         return store.keyring.sealLogEntry(mutation.encode().span.bytes)
     }
 
-    /// Of this thread: what it waits for the disk does not count.
-    private static var processorNanoseconds: UInt64 {
+    /// This thread's CPU time, which excludes time spent waiting for the disk.
+    private static var cpuNanoseconds: UInt64 {
         var time = timespec()
         clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
         return UInt64(time.tv_sec) * 1_000_000_000 + UInt64(time.tv_nsec)
@@ -105,7 +106,7 @@ struct ApplyRun {
 
     private mutating func apply(_ entries: [[UInt8]]) throws -> Outcome {
         var outcome = Outcome()
-        let start = Self.processorNanoseconds
+        let start = Self.cpuNanoseconds
         let allocationsBefore = MallocCounter.current
         for first in stride(from: 0, to: entries.count, by: Self.entriesPerCommit) {
             try store.environment.write { txn in
@@ -118,7 +119,7 @@ struct ApplyRun {
         }
         outcome.entries = entries.count
         if let allocationsBefore, let now = MallocCounter.current { outcome.allocations = now - allocationsBefore }
-        outcome.nanoseconds = Self.processorNanoseconds - start
+        outcome.nanoseconds = Self.cpuNanoseconds - start
         return outcome
     }
 }

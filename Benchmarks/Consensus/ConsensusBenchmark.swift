@@ -54,10 +54,10 @@ struct ConsensusBenchmark: ParsableCommand {
             var run = try ApplyRun(secrets: 512, versions: versions, directory: path)
             report.printRow(try run.run().cells(versions: versions))
         }
-        for company in PolicyDecisions.Company.allCases {
+        for company in PolicyDecisions.ExtraPolicies.allCases {
             for policies in [1, 10, 100] {
-                let run = try PolicyDecisions(policies: policies, company: company)
-                report.printRow(run.run(nanoseconds: nanoseconds).cells(policies: policies, company: company))
+                let run = try PolicyDecisions(policies: policies, extras: company)
+                report.printRow(run.run(nanoseconds: nanoseconds).cells(policies: policies, extras: company))
             }
         }
         print("\n" + LogRun.explanation)

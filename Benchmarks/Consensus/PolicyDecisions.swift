@@ -1,18 +1,18 @@
 import Policies
 
-/// What a decision about GetSecretValue costs, by how many policies the caller has.
+/// Measures the cost of authorizing GetSecretValue, by the number of policies that the caller has.
 struct PolicyDecisions {
     struct Outcome {
         var decisions = 0
         var nanoseconds: UInt64 = 0
-        /// Nil when they were not counted.
+        /// Nil if allocations were not counted.
         var allocations: UInt64?
     }
 
-    /// What has a say besides the policies of the user.
-    enum Company: String, CaseIterable {
+    /// Which policies apply in addition to the user's own.
+    enum ExtraPolicies: String, CaseIterable {
         case nothing = "alone"
-        /// A permissions boundary, the secret's own policy, and tags that must be the same on the user and the secret.
+        /// A permissions boundary, a resource policy, and a condition that the user's and the secret's tags match.
         case all = "with boundary, secret's policy and tags"
     }
 
@@ -23,9 +23,10 @@ struct PolicyDecisions {
     private let resourcePolicy: Policy?
     private let request: AccessRequest
 
-    /// - Parameter count: Policies of the user. Each statement allows GetSecretValue for some secrets; only the last one has those of the request.
-    init(policies count: Int, company: Company) throws {
-        let condition = company == .nothing ? "" : #","Condition":{"StringEquals":{"aws:ResourceTag/team":"${aws:PrincipalTag/team}"}}"#
+    /// - Parameter count: The number of user policies. Each statement allows GetSecretValue on some secrets; only the
+    ///   last one matches the requested secret.
+    init(policies count: Int, extras: ExtraPolicies) throws {
+        let condition = extras == .nothing ? "" : #","Condition":{"StringEquals":{"aws:ResourceTag/team":"${aws:PrincipalTag/team}"}}"#
         let identity = try (0..<count).map { policy in
             let statements = (0..<Self.statementsPerPolicy).map { statement in
                 #"{"Effect":"Allow","Action":["secretsmanager:GetSecretValue","secretsmanager:DescribeSecret"],"#
@@ -37,8 +38,8 @@ struct PolicyDecisions {
         let denial =
             #"{"Statement":{"Effect":"Deny","Principal":"*","Action":"*","Resource":"*","Condition":{"Bool":{"aws:SecureTransport":"false"}}}}"#
         policies = CallerPolicies(
-            identity: PolicySet(identity), permissionsBoundary: company == .nothing ? nil : PolicySet([try Policy(boundary, for: .identity)]))
-        resourcePolicy = company == .nothing ? nil : try Policy(denial, for: .resource)
+            identity: PolicySet(identity), permissionsBoundary: extras == .nothing ? nil : PolicySet([try Policy(boundary, for: .identity)]))
+        resourcePolicy = extras == .nothing ? nil : try Policy(denial, for: .resource)
 
         let name = "prod/service-\(count - 1)/\(Self.statementsPerPolicy - 1)/database-AbC123"
         guard let secret = ResourceName(arn: "arn:aws:secretsmanager:eu-north-1:\(Self.account):secret:\(name)") else {
@@ -49,14 +50,14 @@ struct PolicyDecisions {
             action: Action("secretsmanager:GetSecretValue"), resource: secret)
     }
 
-    /// Measures for at least so long.
+    /// Runs for at least `nanoseconds`.
     func run(nanoseconds: UInt64) -> Outcome {
         var outcome = Outcome()
         let allocationsBefore = MallocCounter.current
         let clock = ContinuousClock()
         let start = clock.now
         repeat {
-            // The clock is read seldom, for it costs as much as a decision.
+            // Reading the clock costs as much as a decision, so decisions are timed in batches.
             for _ in 0..<1_000 {
                 let decision = policies.decide(request, resourcePolicy: resourcePolicy, context: Self.value)
                 guard decision.isAllowed else { preconditionFailure("the last statement allows it") }
@@ -78,10 +79,10 @@ struct PolicyDecisions {
 }
 
 extension PolicyDecisions.Outcome {
-    func cells(policies: Int, company: PolicyDecisions.Company) -> [String] {
+    func cells(policies: Int, extras: PolicyDecisions.ExtraPolicies) -> [String] {
         let perDecision = allocations.map { Report.hundredths(Double($0) / Double(decisions)) }
         return [
-            "decisions by \(policies) policies, \(company.rawValue)", "", "", Report.whole(Double(decisions) / Double(nanoseconds) * 1e9), "", "",
+            "decisions by \(policies) policies, \(extras.rawValue)", "", "", Report.whole(Double(decisions) / Double(nanoseconds) * 1e9), "", "",
             "",
             "", "", perDecision ?? "",
         ]

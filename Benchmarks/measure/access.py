@@ -1,4 +1,4 @@
-"""What a read costs a node when the caller's policies allow it, beside the account's root, whom none has to: in turns."""
+"""Measures the CPU cost of a read that policies must authorize, compared with a read by the account root."""
 from __future__ import annotations
 
 import json
@@ -12,13 +12,13 @@ from .load import CONNECTIONS, value, without_trail, wrk
 from .table import Table, say
 
 STATEMENTS = 10
-# A user is in ten groups at most, and each has ten policies at most.
-PER_GROUP = 10
-TIMES = 1 / 0.9
+# A user can be in at most ten groups, and a group can have at most ten policies.
+POLICIES_PER_GROUP = 10
+RATIO_MAX = 1 / 0.9
 
 
-def document(number: int) -> str:
-    """Ten statements as teams have them: each about the secrets of one application."""
+def policy_document(number: int) -> str:
+    """Returns a typical team policy: ten statements, each for the secrets of one application."""
     return json.dumps({
         "Version": "2012-10-17",
         "Statement": [
@@ -30,15 +30,16 @@ def document(number: int) -> str:
 
 
 def make_user(iam: Any, count: int) -> tuple[str, str]:
-    """A user with so many policies, of which the last one lets it read. Its access key."""
+    """Creates a user with `count` policies, of which only the last allows the benchmark's read. Returns the access key.
+    """
     user = f"user-{count}"
     iam.create_user(UserName=user)
     for number in range(count):
-        group = f"{user}-{number // PER_GROUP}"
-        if number % PER_GROUP == 0:
+        group = f"{user}-{number // POLICIES_PER_GROUP}"
+        if number % POLICIES_PER_GROUP == 0:
             iam.create_group(GroupName=group)
             iam.add_user_to_group(GroupName=group, UserName=user)
-        policy = iam.create_policy(PolicyName=f"{user}-{number}", PolicyDocument=document(number))["Policy"]["Arn"]
+        policy = iam.create_policy(PolicyName=f"{user}-{number}", PolicyDocument=policy_document(number))["Policy"]["Arn"]
         iam.attach_group_policy(GroupName=group, PolicyArn=policy)
     key = iam.create_access_key(UserName=user)["AccessKey"]
     return key["AccessKeyId"], key["SecretAccessKey"]
@@ -71,6 +72,6 @@ def measure_access(table: Table, place: Path, loops: int, rounds: int, seconds: 
             table.add(
                 f"GetSecretValue by a user with {count} policies of {STATEMENTS} statements, {CONNECTIONS} connections: processor time, us; "
                 "peer the root of the account",
-                f"{statistics.median(costs[count]) * 1e6:.1f}", f"{root:.1f}", f"{ratio:.3f}", f"<= {TIMES:.2f}", ratio <= TIMES)
+                f"{statistics.median(costs[count]) * 1e6:.1f}", f"{root:.1f}", f"{ratio:.3f}", f"<= {RATIO_MAX:.2f}", ratio <= RATIO_MAX)
     finally:
         node.end()

@@ -1,4 +1,4 @@
-"""What the audit trail costs, beside the same nodes without one, in turns; and how fast it is searched."""
+"""Measures the audit trail's overhead against identical nodes without a trail, and the speed of audit searches."""
 from __future__ import annotations
 
 import shutil
@@ -15,37 +15,37 @@ from support.node import Node
 
 from .load import CONNECTIONS, create_secrets, secret_name, secrets_for_puts, signed_puts, wrk
 from .table import Table, say
-from .turns import TURN_SECONDS, WARM_TURNS, Contender, Work, take_turns
+from .turns import TURN_SECONDS, WARM_TURNS, Contender, Totals, take_turns
 
 SECRETS = 1_000
-# More than an event loop takes in a second.
+# Higher than the write rate that one event loop can sustain.
 PUTS_PER_SECOND = 15_000
-PIPELINED = 16
+PIPELINE_DEPTH = 16
 SEARCH_SECONDS = 2
 
 
-def start(place: Path, stack: ExitStack, count: int, loops: int, is_on: bool) -> Cluster:
+def start_cluster(place: Path, stack: ExitStack, count: int, loops: int, is_on: bool) -> Cluster:
     cluster = Cluster(place, options=["--audit", str(is_on), "--event-loops", str(loops), "--ops-listen", "127.0.0.1:0"])
     stack.callback(cluster.end)
     create_secrets(cluster.start(count).leader(), range(SECRETS))
     return cluster
 
 
-def reads(node: Node) -> list[bytes]:
+def read_requests(node: Node) -> list[bytes]:
     return [node.sign("GetSecretValue", {"SecretId": secret_name(number)}).render() for number in range(SECRETS)]
 
 
 def measure_costs(table: Table, place: Path, nodes: int, loops: int, rounds: int, seconds: int) -> None:
-    """Each round has new nodes: where a process has its memory changes its speed, and holds until it ends."""
+    """Uses new nodes in each round, since a process's memory layout affects its speed for its whole lifetime."""
 
-    def puts(node: Node) -> list[bytes]:
+    def put_requests(node: Node) -> list[bytes]:
         count = int(PUTS_PER_SECOND * loops * (seconds + WARM_TURNS * TURN_SECONDS))
         return signed_puts(node, secrets_for_puts(node, count, "put"), count)
 
-    def turns(clusters: list[Cluster], requests: Callable[[Node], list[bytes]]) -> list[Work]:
+    def turns(clusters: list[Cluster], requests: Callable[[Node], list[bytes]]) -> list[Totals]:
         leaders = [cluster.leader() for cluster in clusters]
         contenders = [Contender(leader.endpoint, [node.pid for node in it.nodes], requests(leader)) for it, leader in zip(clusters, leaders)]
-        return take_turns(contenders, place, again=requests is reads, seconds=seconds, threads=loops)
+        return take_turns(contenders, place, again=requests is read_requests, seconds=seconds, threads=loops)
 
     rates: list[list[float]] = []
     costs: list[list[float]] = []
@@ -54,10 +54,10 @@ def measure_costs(table: Table, place: Path, nodes: int, loops: int, rounds: int
         with ExitStack() as stack:
             # The clusters swap places each round, so that neither is always started and loaded first.
             order = -1 if len(rates) % 2 else 1
-            clusters = [start(place / "audit" / str(is_on), stack, nodes, loops, is_on) for is_on in (True, False)[::order]]
+            clusters = [start_cluster(place / "audit" / str(is_on), stack, nodes, loops, is_on) for is_on in (True, False)[::order]]
             leaders = [cluster.leader() for cluster in clusters]
-            read, written = turns(clusters, reads), turns(clusters, puts)
-            # After a stall of the machine the load may have gone to a follower.
+            read, written = turns(clusters, read_requests), turns(clusters, put_requests)
+            # Discard the round if a leader changed: after a machine stall, the load may have gone to a follower.
             if leaders == [cluster.leader() for cluster in clusters]:
                 rates.append([work.rate for work in read[::order]])
                 costs.append([work.microseconds for work in written[::order]])
@@ -75,23 +75,27 @@ def measure_costs(table: Table, place: Path, nodes: int, loops: int, rounds: int
 
 
 def medians(rounds: list[list[float]]) -> tuple[float, float, float, str]:
-    """With a trail, without one, and of the ratios of the rounds; and how far those lie apart."""
+    """Returns the medians with a trail and without one, the median ratio per round, and the range of those ratios as
+    text.
+    """
     ratios = [on / off for on, off in rounds]
     on, off = (statistics.median(figures) for figures in zip(*rounds))
     return on, off, statistics.median(ratios), f"rounds {min(ratios):.2f} to {max(ratios):.2f}"
 
 
 def measure_search(table: Table, place: Path, loops: int, records: int) -> None:
-    """Of real reads. What is rare stands at the far end, and once in each few seconds' worth."""
+    """Searches a trail of real reads. The rare secret and principal appear at the trail's start, then once per few
+    seconds of load.
+    """
     with ExitStack() as stack:
-        [node] = start(place / "audit-search", stack, 1, loops, True).nodes
+        [node] = start_cluster(place / "audit-search", stack, 1, loops, True).nodes
         node.client().create_secret(Name="rare", SecretString="x")
         user = user_clients(node, "secretsmanager:GetSecretValue")
         say(f"{records:,} records")
         while (count := metrics(node)["conclave_audit_records_total"]) < records:
             user().get_secret_value(SecretId="rare")
-            requests = reads(node)
-            bundles = [b"".join(requests[first:first + PIPELINED]) for first in range(0, SECRETS - PIPELINED, PIPELINED)]
+            requests = read_requests(node)
+            bundles = [b"".join(requests[first:first + PIPELINE_DEPTH]) for first in range(0, SECRETS - PIPELINE_DEPTH, PIPELINE_DEPTH)]
             wrk(node.endpoint, bundles, place, again=True, seconds=3, threads=loops, pids=[node.pid])
         table.add("bytes of a record on disk, compressed", f"{metrics(node)['conclave_audit_bytes'] / count:.0f}")
         searches = {

@@ -1,4 +1,4 @@
-"""The console with many secrets: a search for part of a name, what it costs the other callers of the node, and the pages in Chromium."""
+"""Measures the console with many secrets: substring search, its effect on other callers, and page loads in Chromium."""
 from __future__ import annotations
 
 import multiprocessing
@@ -22,12 +22,12 @@ READS = 200
 FIRST_PAGE_KILOBYTES = 200
 SEARCH_SHARE_OF_SCAN = 0.2
 READ_SLOWDOWN = 1.25
-# Twenty names have it, in another case and in all parts of the index.
+# Twenty names contain PART, in a different letter case, spread across the whole index.
 PART, MATCHES = "stripe", 20
 
-BYTES = "() => performance.getEntries().reduce((sum, entry) => sum + (entry.transferSize ?? 0), 0)"
-# From the last key or click to the frame that shows the new list.
-WATCH = """() => { window.taken = new Promise(done => {
+TRANSFERRED_BYTES_SCRIPT = "() => performance.getEntries().reduce((sum, entry) => sum + (entry.transferSize ?? 0), 0)"
+# Measures the time from the last keystroke or click to the frame that shows the new list.
+RENDER_TIMER_SCRIPT = """() => { window.taken = new Promise(done => {
     let began;
     for (const kind of ["input", "click"]) addEventListener(kind, () => began = performance.now(), true);
     new MutationObserver(() => requestAnimationFrame(() => done(performance.now() - began)))
@@ -41,7 +41,7 @@ def name_of(number: int, size: int) -> str:
 
 
 def measure_console(table: Table, place: Path, size: int) -> None:
-    # One event loop, so that a search and the reads beside it share it.
+    # A single event loop, so that the search and the concurrent reads share it.
     node = Node(place / "console", options=["--event-loops", "1", *without_trail()], log_level="info")
     try:
         node.init()
@@ -50,7 +50,7 @@ def measure_console(table: Table, place: Path, size: int) -> None:
         secrets = [{"Name": name_of(number, size), "ClientRequestToken": token(number), "SecretString": text} for number in range(size)]
         load_all(node.start(), "CreateSecret", secrets)
         measure_search(table, node, size)
-        measure_neighbour(table, node, size)
+        measure_concurrent_reads(table, node, size)
         with chromium() as browser:
             measure_pages(table, Console(browser, node).load().sign_in(), size)
     finally:
@@ -70,7 +70,7 @@ def milliseconds(work: Callable[[], None]) -> float:
 
 def measure_search(table: Table, node: Node, size: int) -> None:
     def scan() -> None:
-        """Opens every record, and sends none."""
+        """Decrypts every record but returns none, since the filter matches nothing."""
         more: dict[str, str] = {}
         while True:
             page = connection.exchange(node.sign("ListSecrets", {"Filters": [{"Key": "all", "Values": ["nowhere"]}], **more}).render()).json
@@ -94,21 +94,21 @@ def measure_search(table: Table, node: Node, size: int) -> None:
     table.add("a page of 50 folders / their counts, ms", f"{listed:.1f} / {counted:.1f}")
 
 
-def measure_neighbour(table: Table, node: Node, size: int) -> None:
+def measure_concurrent_reads(table: Table, node: Node, size: int) -> None:
     alone: list[float] = []
-    beside: list[float] = []
+    concurrent: list[float] = []
     for _ in range(ROUNDS):
         alone += read_milliseconds(node, name_of(0, size))
-        with searches_without_end(node):
-            beside += read_milliseconds(node, name_of(0, size))
-    ratio = statistics.median(beside) / statistics.median(alone)
-    ours, peer = (f"{statistics.median(taken):.2f} / {statistics.quantiles(taken, n=100)[98]:.2f}" for taken in (beside, alone))
+        with continuous_searches(node):
+            concurrent += read_milliseconds(node, name_of(0, size))
+    ratio = statistics.median(concurrent) / statistics.median(alone)
+    ours, peer = (f"{statistics.median(taken):.2f} / {statistics.quantiles(taken, n=100)[98]:.2f}" for taken in (concurrent, alone))
     row = "a read while another client searches without pause, beside a read alone, median / p99, ms"
     table.add(row, ours, peer, f"{ratio:.2f}", f"< {READ_SLOWDOWN}", ratio < READ_SLOWDOWN)
 
 
 @contextmanager
-def searches_without_end(node: Node) -> Iterator[None]:
+def continuous_searches(node: Node) -> Iterator[None]:
     def search() -> None:
         request = search_request(node, Text=PART)
         with node.connect() as connection:
@@ -143,14 +143,14 @@ def read_milliseconds(node: Node, name: str) -> list[float]:
 def measure_pages(table: Table, console: Console, size: int) -> None:
     console.page.wait_for_load_state("networkidle")
     console.front.wait_for()
-    kilobytes = console.page.evaluate(BYTES) / 1000
+    kilobytes = console.page.evaluate(TRANSFERRED_BYTES_SCRIPT) / 1000
     row = "the first page: sign-in and overview with their calls, KB"
     table.add(row, f"{kilobytes:.0f}", goal=f"< {FIRST_PAGE_KILOBYTES}", met=kilobytes < FIRST_PAGE_KILOBYTES)
     console.go("secrets")
     taken = []
-    for back in range(1, ROUNDS + 1):
-        console.page.evaluate(WATCH)
-        console.enter("Search", f"ICE-{size - back:06d}")
+    for offset in range(1, ROUNDS + 1):
+        console.page.evaluate(RENDER_TIMER_SCRIPT)
+        console.enter("Search", f"ICE-{size - offset:06d}")
         taken.append(console.page.evaluate("() => window.taken"))
-        console.lists([name_of(size - back, size)])
+        console.lists([name_of(size - offset, size)])
     table.add("from the last key to the list, with a pause of 150 ms for more keys, ms", f"{statistics.median(taken):.0f}")

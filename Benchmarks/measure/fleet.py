@@ -1,4 +1,6 @@
-"""A fleet on three nodes with default settings: 200 teams, each with a role, a session and a folder of secrets."""
+"""The fleet workload on three nodes with default settings: 200 teams, each with a role, a session and a folder of
+secrets.
+"""
 from __future__ import annotations
 
 import json
@@ -19,9 +21,9 @@ from .clusters import LEADER, Conclave
 from .load import load_all, token, value, wait_until_quiet
 
 SECRETS, TEAMS = 20_000, 200
-# A node notes the first reads of a day for so many secrets at a time.
+# A node tracks the day's first read for at most this many secrets at a time.
 FIRST_READS_MAX = 10_000
-# So many requests are prepared at a time while a cluster is filled.
+# The number of requests prepared at a time while filling a cluster.
 BATCH = 20_000
 
 
@@ -30,19 +32,23 @@ def folder(team: int) -> str:
 
 
 def path(secret: int) -> str:
-    """Secrets are known by their numbers, and dealt to the teams like cards."""
+    """Returns the name of the secret with this number. Secrets are assigned to teams round-robin."""
     return f"{folder(secret % TEAMS)}/{secret:07d}"
 
 
 class Store(Protocol):
-    """Conclave or a peer, with the fleet's secrets. As behind a load balancer, any of its `hosts` takes any request."""
+    """Conclave or a product it is compared with, holding the fleet's secrets. Any of its `hosts` accepts any request.
+    """
 
     name: str
     hosts: list[str]
     pids: list[int]
 
     def request(self, kind: str, secret: int) -> bytes:
-        """`kind` is "read", "stale read" or "write" by the secret's team, or "root read". A store need only know the kinds of its rows."""
+        """Builds a request. `kind` is "read", "stale read" or "write" (made by the secret's team), or "root read".
+
+        A store only needs to support the kinds of the benchmark rows that it takes part in.
+        """
 
 
 class Fleet:
@@ -73,7 +79,7 @@ class Fleet:
             aws_access_key_id=signer.access_key_id, aws_secret_access_key=signer.secret_access_key)
 
     def _make_sessions(self) -> list[tuple[Signer, str]]:
-        """For each team, its key and its session token."""
+        """Returns a signer and a session token for each team."""
         user = self._iam.create_user(UserName="launcher")["User"]["Arn"]
         sts = self._client("sts", self._signer(self._iam.create_access_key(UserName="launcher")["AccessKey"]))
         trust = policy({"Principal": {"AWS": user}, "Action": "sts:AssumeRole"})
@@ -107,20 +113,20 @@ class Fleet:
         return bytes(replace(self._root, signer=signer).sign(operation, members, signed=headers).render())
 
     def change(self, secret: int) -> None:
-        """A tag of the secret, and the policy of its team."""
+        """Changes a tag of the secret and the policy of its team."""
         self._secrets.tag_resource(SecretId=path(secret), Tags=[{"Key": "review", "Value": uuid.uuid4().hex}])
         self._put_policy(secret % TEAMS)
 
     def read_all(self, secrets: Sequence[int]) -> None:
-        """After this, no read of them is the day's first."""
+        """Reads each secret once, so that no later read is its first of the day."""
         for first in range(0, len(secrets), FIRST_READS_MAX):
             load_all(self._root, "GetSecretValue", [{"SecretId": path(secret)} for secret in secrets[first:first + FIRST_READS_MAX]])
-            # A query waits until the dates are stored.
+            # DescribeSecret waits until the access dates are stored.
             self._secrets.describe_secret(SecretId=path(secrets[first]))
             wait_until_quiet(self.pids)
 
     def metric(self, name: str) -> float:
-        """The sum over all nodes."""
+        """Returns the sum of a metric over all nodes."""
         total = 0.0
         for node in self._nodes:
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{node.addresses.ops}/metrics", timeout=30) as page:

@@ -1,4 +1,7 @@
-"""The fleet's secrets in three nodes of Vault and in three of etcd, all over TLS; and nginx, which only shows what a connection costs."""
+"""The products that the fleet benchmark compares with, all over TLS.
+
+Vault and etcd hold the fleet's secrets on three nodes each. nginx only shows the cost of a connection.
+"""
 from __future__ import annotations
 
 import base64
@@ -20,18 +23,18 @@ from .fleet import TEAMS, folder, path
 from .load import send_all, value
 from .peers import nginx, process
 
-# About the length of Conclave's answer.
+# Roughly the size of Conclave's response.
 ANSWER_BYTES = 1_300
 
 
-def http(method: str, target: str, body: Any = None, headers: str = "") -> bytes:
+def http_request(method: str, target: str, body: Any = None, headers: str = "") -> bytes:
     content = b"" if body is None else json.dumps(body).encode()
     head = f"{method} {target} HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: {len(content)}\r\n"
     return f"{head}{headers}\r\n".encode() + content
 
 
 class Peer:
-    """Three processes with one certificate of the same kind as Conclave's."""
+    """Base class for a three-process cluster that shares one certificate of the same kind as Conclave's."""
 
     def __init__(self, place: Path, stack: ExitStack) -> None:
         place.mkdir()
@@ -69,7 +72,7 @@ class Peer:
 
 
 class Vault(Peer):
-    """With Raft, the KV engine that keeps versions, a token and a policy for each team, and a file audit device."""
+    """Vault with Raft storage, the versioned KV engine, a token and a policy per team, and a file audit device."""
 
     name = "Vault"
 
@@ -95,7 +98,7 @@ class Vault(Peer):
             self._put_policy(team)
             self._tokens.append(self._operate("auth/token/create", {"policies": [folder(team)]})["auth"]["client_token"])
         send_all(self._connect, (self.request("write", secret) for secret in range(secrets)), connections=128, depth=1)
-        wait_for(self._all_vote, START_SECONDS, "every node of Vault to vote", every=0.5)
+        wait_for(self._all_nodes_are_voters, START_SECONDS, "every node of Vault to vote", every=0.5)
 
     def _configure(self, number: int) -> Path:
         data, file = self._place / f"node-{number}", self._place / f"node-{number}.json"
@@ -107,10 +110,11 @@ class Vault(Peer):
             "storage": {"raft": {"path": str(data), "node_id": data.name}}}))
         return file
 
+    # Calls the first node with the root token.
     def _operate(self, target: str, body: Any = None) -> Any:
         return self._call(self.hosts[0], f"/v1/{target}", body, {"X-Vault-Token": self._root})
 
-    def _all_vote(self) -> bool:
+    def _all_nodes_are_voters(self) -> bool:
         return sum(bool(server["voter"]) for server in self._operate("sys/storage/raft/configuration")["data"]["config"]["servers"]) == NODES
 
     def _put_policy(self, team: int) -> None:
@@ -120,16 +124,16 @@ class Vault(Peer):
     def request(self, kind: str, secret: int) -> bytes:
         header = f"X-Vault-Token: {self._root if kind == 'root read' else self._tokens[secret % TEAMS]}\r\n"
         method, body = ("POST", {"data": {"value": self._value}}) if kind == "write" else ("GET", None)
-        return http(method, f"/v1/kv/data/{path(secret)}", body, header)
+        return http_request(method, f"/v1/kv/data/{path(secret)}", body, header)
 
     def change(self, secret: int) -> None:
-        """A tag of the secret, and the policy of its team."""
+        """Changes a tag of the secret and the policy of its team."""
         self._operate(f"kv/metadata/{path(secret)}", {"custom_metadata": {"review": uuid.uuid4().hex}})
         self._put_policy(secret % TEAMS)
 
 
 class Etcd(Peer):
-    """Called over its JSON gateway. It checks no rights, encrypts nothing at rest, and keeps no audit trail."""
+    """etcd, called through its JSON gateway, without authorization, encryption at rest or an audit trail."""
 
     name = "etcd"
 
@@ -144,22 +148,22 @@ class Etcd(Peer):
                 "--cert-file", self._certificate, "--key-file", self._key,
                 "--peer-cert-file", self._certificate, "--peer-key-file", self._key, "--peer-trusted-ca-file", self._ca_file])
         for host in self.hosts:
-            self._call_until_accepted(host, "/v3/kv/range", {"key": encoded(path(0))})
+            self._call_until_accepted(host, "/v3/kv/range", {"key": base64_text(path(0))})
         send_all(self._connect, (self.request("write", secret) for secret in range(secrets)), connections=64, depth=4)
 
     def request(self, kind: str, secret: int) -> bytes:
         if kind == "write":
-            return http("POST", "/v3/kv/put", {"key": encoded(path(secret)), "value": encoded(self._value)})
-        return http("POST", "/v3/kv/range", {"key": encoded(path(secret)), "serializable": kind == "stale read"})
+            return http_request("POST", "/v3/kv/put", {"key": base64_text(path(secret)), "value": base64_text(self._value)})
+        return http_request("POST", "/v3/kv/range", {"key": base64_text(path(secret)), "serializable": kind == "stale read"})
 
 
-def encoded(text: str) -> str:
-    """As etcd's gateway takes bytes."""
+def base64_text(text: str) -> str:
+    """Encodes text as base64, which etcd's gateway requires for bytes."""
     return base64.b64encode(text.encode()).decode()
 
 
 class Nginx:
-    """One server on the same libssl as Conclave, with the same answer for every request."""
+    """A single nginx server that uses the same libssl as Conclave and returns a fixed response."""
 
     name = "nginx"
 
@@ -169,4 +173,4 @@ class Nginx:
         self.hosts: list[str] = [url.removeprefix("https://")] * NODES
 
     def request(self, kind: str, secret: int) -> bytes:
-        return http("POST", "/", {"SecretId": path(secret)})
+        return http_request("POST", "/", {"SecretId": path(secret)})

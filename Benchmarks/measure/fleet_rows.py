@@ -1,4 +1,4 @@
-"""The main benchmark: the loads of a fleet on Conclave and on its peers, in turns."""
+"""The main benchmark: runs the fleet workloads alternately against Conclave and the products it is compared with."""
 from __future__ import annotations
 
 import random
@@ -19,7 +19,7 @@ from support.wire import Connection, tls_context
 from .clusters import NODES
 from .fleet import TEAMS, Fleet, Store
 from .fleet_peers import Etcd, Nginx, Vault
-from .fleet_turn import Loader, Turn, typical
+from .fleet_turn import LoadRunner, Turn, typical
 from .load import LoadFailed, cpu_seconds
 from .sizing import Footprint, sizing
 from .table import Table, markdown, say
@@ -29,11 +29,13 @@ CLIENTS = 63
 IDLE_CONNECTIONS = 3_000
 CHANGES_PER_SECOND = 5
 MEMORY_MIB = 200
-# Requests that are sent only once are prepared for so many a second at first, and then for `SPARE` times the rate of the turn before.
-RATE_AT_FIRST, SPARE = 6_000, 1.6
-# So many of a million secrets are read: far more than the processor's caches hold.
-SAMPLE = 60_000
-MANY_TIMES = 1.2
+# Single-use requests are prepared in advance: for `INITIAL_RATE` per second in the first turn, then for `HEADROOM`
+# times the previous turn's rate.
+INITIAL_RATE, HEADROOM = 6_000, 1.6
+# How many of a million secrets are read: far more than fit in the CPU caches.
+SAMPLE_SIZE = 60_000
+# The maximum CPU time of a read among many secrets, as a ratio to one among few.
+MANY_RATIO = 1.2
 
 
 @dataclass(frozen=True)
@@ -44,13 +46,15 @@ class Row:
     kind: str = "read"
     write_share: float = 0
     clients: int = CLIENTS
-    # Floor and goal for the processor time, beside the other executable. Rows without them take half as many turns.
+    # The required and the target CPU time, as ratios to the other executable. Rows without limits run half as many
+    # turns.
     limits: tuple[float, float] | None = None
-    # Goals for the rate, beside peers.
+    # The target throughput, as a multiple of each peer's.
     times: dict[str, float] = field(default_factory=dict)
 
 
-# In this order: no secret has been read before the first, and nodes keep the memory of the last.
+# The order matters: the first row needs secrets that have never been read, and the last row leaves the nodes with more
+# memory.
 ROWS = [
     Row("first-reads", "the day's first read of each secret", peers=()),
     Row("hot", "the root reads one secret", kind="root read", limits=(1.3, 0.9)),
@@ -66,11 +70,11 @@ ROWS = [
 ]
 
 
-class Contest:
-    """One row: each store's turns."""
+class Comparison:
+    """Runs one benchmark row against each store and holds the results of their turns."""
 
-    def __init__(self, row: Row, stores: Sequence[Store], secrets: dict[str, Sequence[int]], loader: Loader, rounds: int) -> None:
-        """`secrets`: those that are used, by the name of the store."""
+    def __init__(self, row: Row, stores: Sequence[Store], secrets: dict[str, Sequence[int]], loader: LoadRunner, rounds: int) -> None:
+        """`secrets` maps each store's name to the numbers of the secrets to use."""
         self.row, self._secrets, self._loader, self._rounds = row, secrets, loader, rounds
         self.turns: dict[str, list[Turn]] = {store.name: [] for store in stores}
         say(row.what)
@@ -79,22 +83,22 @@ class Contest:
             for store in stores[::-1] if number % 2 else stores:
                 with ExitStack() as stack:
                     if row.name == "changes" and isinstance(store, (Fleet, Vault)):
-                        stack.enter_context(changing(store.change, secrets[store.name], loader.seconds))
-                    turn = self._take_good_turn(store, reads[store.name], number)
+                        stack.enter_context(background_changes(store.change, secrets[store.name], loader.seconds))
+                    turn = self._take_turn_with_retries(store, reads[store.name], number)
                 self.turns[store.name].append(turn)
                 say(f"  {store.name}: {turn.rate:,.0f} a second, {turn.microseconds:,.0f} us each")
 
     def _reads(self, store: Store) -> list[bytes]:
-        """Signed once for all turns, which end before a signature expires."""
+        """Signs the reads once for all turns, which finish before the signatures expire."""
         if self.row.write_share == 1:
             return []
-        reads = prepared(store, self.row.kind, [0] if self.row.name == "hot" else self._secrets[store.name])
+        reads = build_requests(store, self.row.kind, [0] if self.row.name == "hot" else self._secrets[store.name])
         if self.row.name in ("connections", "crowd"):
             return [read.replace(b"\r\n", b"\r\nConnection: close\r\n", 1) for read in reads]
         return reads
 
-    def _take_good_turn(self, store: Store, reads: list[bytes], number: int) -> Turn:
-        """A peer that stalls gets two more attempts. Conclave gets none."""
+    def _take_turn_with_retries(self, store: Store, reads: list[bytes], number: int) -> Turn:
+        """Retries a failed turn twice, except for the Conclave under test, which gets no retry."""
         for _ in range(0 if store.name == OURS else 2):
             try:
                 return self._take_turn(store, reads, number)
@@ -107,8 +111,8 @@ class Contest:
         if row.name == "first-reads":
             requests = reads[number::self._rounds]
         elif row.write_share:
-            count = int(self._loader.seconds * (SPARE * so_far[-1].rate if so_far else RATE_AT_FIRST * (1 if row.write_share == 1 else 8)))
-            writes = prepared(store, "write", random.choices(self._secrets[store.name], k=int(count * row.write_share)))
+            count = int(self._loader.seconds * (HEADROOM * so_far[-1].rate if so_far else INITIAL_RATE * (1 if row.write_share == 1 else 8)))
+            writes = build_requests(store, "write", random.choices(self._secrets[store.name], k=int(count * row.write_share)))
             requests = writes + random.choices(reads, k=count - len(writes))
             random.shuffle(requests)
         else:
@@ -119,22 +123,22 @@ class Contest:
         return typical(self.turns[name])
 
     def ratio(self, peer: str, of: Callable[[Turn], float], name: str = OURS) -> float:
-        """The median over the rounds: turns that follow each other had a similar machine."""
+        """Returns the median of the per-round ratios, since consecutive turns run under similar machine conditions."""
         return statistics.median(self.ratios(peer, of, name))
 
     def ratios(self, peer: str, of: Callable[[Turn], float], name: str = OURS) -> list[float]:
         return [of(ours) / of(theirs) for ours, theirs in zip(self.turns[name], self.turns[peer])]
 
 
-def prepared(store: Store, kind: str, secrets: Sequence[int]) -> list[bytes]:
-    """In random order. They are made team by team, so that each signing key is derived once."""
+def build_requests(store: Store, kind: str, secrets: Sequence[int]) -> list[bytes]:
+    """Returns the requests in random order. Builds them team by team, so that each signing key is derived only once."""
     requests = [store.request(kind, secret) for secret in sorted(secrets, key=lambda secret: secret % TEAMS)]
     random.shuffle(requests)
     return requests
 
 
 @contextmanager
-def changing(change: Callable[[int], None], secrets: Sequence[int], seconds: int) -> Iterator[None]:
+def background_changes(change: Callable[[int], None], secrets: Sequence[int], seconds: int) -> Iterator[None]:
     is_over = threading.Event()
 
     def work() -> None:
@@ -153,14 +157,14 @@ def changing(change: Callable[[int], None], secrets: Sequence[int], seconds: int
 
 
 def open_idle_connections(fleet: Fleet, stack: ExitStack) -> float:
-    """Each reads once, and is then silent. Returns the bytes of memory that one takes on its node."""
+    """Opens connections that read once and then stay idle. Returns the node memory per connection, in bytes."""
     context, read = tls_context(fleet.doors[0].ca_file), fleet.request("read", 0)
 
     def connect(number: int) -> None:
         address, _, port = fleet.hosts[number % NODES].partition(":")
         assert stack.enter_context(Connection((address, int(port)), context)).exchange(read).status == 200
 
-    # A machine's own openssl.cnf may ask for slow elliptic curves.
+    # The machine's openssl.cnf may prefer slow elliptic curves.
     context.set_ecdh_curve("X25519")
     before = sum(map(resident_bytes, fleet.pids))
     with ThreadPoolExecutor(8) as pool:
@@ -185,11 +189,11 @@ def start_peers(names: set[str], place: Path, stack: ExitStack, secrets: int) ->
 
 
 def measure_fleet(table: Table, place: Path, rows: Sequence[Row], other: Path | None, *, secrets: int, rounds: int, seconds: int) -> None:
-    """`other`: another executable of Conclave."""
+    """`other` is a second Conclave executable to compare with."""
     place.mkdir()
-    # For the idle connections.
+    # Raise the open-file limit for the idle connections.
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    loader, contests, bytes_per_connection = Loader(place, seconds), [], 0.0
+    loader, contests, bytes_per_connection = LoadRunner(place, seconds), [], 0.0
     with ExitStack() as stack:
         say(f"three nodes get {TEAMS} roles and {secrets:,} secrets")
         fleets = [Fleet(OURS, place / "ours", stack, None, secrets), *([Fleet(OTHER, place / "other", stack, other, secrets)] if other else [])]
@@ -207,27 +211,27 @@ def measure_fleet(table: Table, place: Path, rows: Sequence[Row], other: Path | 
                 bytes_per_connection, *_ = [open_idle_connections(fleet, stack) for fleet in fleets]
             stores = [*fleets, *(peer for peer in peers if peer.name in row.peers)]
             turns = rounds if row.limits else (rounds + 1) // 2
-            contests.append(Contest(row, stores, {store.name: range(secrets) for store in stores}, loader, turns))
+            contests.append(Comparison(row, stores, {store.name: range(secrets) for store in stores}, loader, turns))
         bytes_per_record = fleets[0].metric("conclave_audit_compressed_bytes") / fleets[0].metric("conclave_audit_records_total")
-    table.sections += [rates(contests), costs(contests)]
+    table.sections += [rates_table(contests), costs_table(contests)]
     memory = add_goals(table, contests)
     if len(rows) == len(ROWS):
         footprint = Footprint(idle_cores, memory, bytes_per_connection, fleets[0].bytes_per_secret, bytes_per_record)
         table.sections.append(sizing({contest.row.name: contest.typical() for contest in contests}, footprint))
 
 
-def rates(contests: Sequence[Contest]) -> str:
-    def beside(contest: Contest, peer: str) -> str:
+def rates_table(contests: Sequence[Comparison]) -> str:
+    def compared_with(contest: Comparison, peer: str) -> str:
         return f"{contest.ratio(peer, lambda turn: turn.rate):.1f} times {contest.typical(peer).rate:,.0f}" if peer in contest.turns else ""
 
     lines = [
         [it.row.what, f"{(turn := it.typical()).rate:,.0f}", f"{turn.p50_milliseconds:.1f} / {turn.p99_milliseconds:.0f}",
-         beside(it, "Vault"), beside(it, "etcd")]
+         compared_with(it, "Vault"), compared_with(it, "etcd")]
         for it in contests]
     return markdown(["load", "a second", "p50 / p99, ms", "beside Vault", "beside etcd"], lines)
 
 
-def costs(contests: Sequence[Contest]) -> str:
+def costs_table(contests: Sequence[Comparison]) -> str:
     lines = [
         [it.row.what, f"{(turn := it.typical()).microseconds:,.0f}", f"{turn.disk_bytes:,.0f}", f"{turn.disk_flushes:.2f}",
          f"{turn.network_bytes:,.0f}"]
@@ -235,8 +239,8 @@ def costs(contests: Sequence[Contest]) -> str:
     return markdown(["one request, on all nodes together", "processor time, µs", "bytes to disk", "syncs", "bytes on the network"], lines)
 
 
-def add_goals(table: Table, contests: Sequence[Contest]) -> float:
-    """Returns the most memory that a node had, in bytes."""
+def add_goals(table: Table, contests: Sequence[Comparison]) -> float:
+    """Adds the comparisons with goals to the table. Returns the peak memory of any node, in bytes."""
     for contest in contests:
         row, ours = contest.row, contest.typical()
         for peer in list(contest.turns)[1:]:
@@ -260,17 +264,17 @@ def add_goals(table: Table, contests: Sequence[Contest]) -> float:
 
 
 def measure_many(table: Table, place: Path, few: int, many: int, *, rounds: int, seconds: int) -> None:
-    """The fleet's reads among many secrets, beside those among few."""
+    """Compares the cost of the fleet's reads in a store with many secrets and in one with few."""
     place.mkdir()
     with ExitStack() as stack:
         fleets, secrets = [], dict[str, Sequence[int]]()
         for name, size in ((OURS, many), ("few", few)):
             say(f"three nodes get {size:,} secrets")
             fleets.append(Fleet(name, place / name, stack, None, size))
-            secrets[name] = random.sample(range(size), min(size, SAMPLE))
+            secrets[name] = random.sample(range(size), min(size, SAMPLE_SIZE))
             fleets[-1].read_all(secrets[name])
-        contest = Contest(Row("many", f"the fleet reads among {many:,} secrets"), fleets, secrets, Loader(place, seconds), rounds)
+        contest = Comparison(Row("many", f"the fleet reads among {many:,} secrets"), fleets, secrets, LoadRunner(place, seconds), rounds)
     ratio = contest.ratio("few", lambda turn: turn.microseconds)
     ours, theirs = (f"{contest.typical(name).microseconds:,.0f}" for name in (OURS, "few"))
-    table.add(f"{contest.row.what}: processor time, us; peer among {few:,}", ours, theirs, f"{ratio:.2f}", f"<= {MANY_TIMES}", ratio <= MANY_TIMES)
+    table.add(f"{contest.row.what}: processor time, us; peer among {few:,}", ours, theirs, f"{ratio:.2f}", f"<= {MANY_RATIO}", ratio <= MANY_RATIO)
     table.add(f"{contest.row.what}: memory of a node, apart from the page cache, MiB", f"{contest.typical().memory_bytes / 2**20:.0f}")

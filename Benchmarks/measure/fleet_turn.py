@@ -1,4 +1,4 @@
-"""One turn of a store under load, with one wrk for each node, and what a request has cost in it."""
+"""Runs one turn of load against a store, with one wrk per node, and measures the cost per request."""
 from __future__ import annotations
 
 import math
@@ -18,24 +18,24 @@ from .load import cpu_seconds, wait_until_quiet, wrk_command, wrk_environment, w
 @dataclass(frozen=True)
 class Turn:
     rate: float
-    # Of the slowest node.
+    # Latencies of the slowest node.
     p50_milliseconds: float
     p99_milliseconds: float
-    # For one request, over all nodes. The last three count the whole machine.
+    # Costs per request, summed over all nodes. The disk and network figures cover the whole machine.
     microseconds: float
     disk_bytes: float
     disk_flushes: float
     network_bytes: float
-    # Of the largest node at the end of the load, apart from the page cache.
+    # Memory of the largest node at the end of the load, excluding the page cache.
     memory_bytes: float
 
 
 def typical(turns: Sequence[Turn]) -> Turn:
-    """The median of each figure."""
+    """Returns a turn that holds the median of each figure."""
     return Turn(*map(statistics.median, zip(*map(astuple, turns))))
 
 
-class Loader:
+class LoadRunner:
     def __init__(self, place: Path, seconds: int) -> None:
         self.seconds = seconds
         self._place = place
@@ -44,7 +44,9 @@ class Loader:
         self._environment = {**wrk_environment(), "LD_PRELOAD": str(library)}
 
     def turn(self, store: Store, requests: Sequence[Sequence[bytes]], *, again: bool, clients: int) -> Turn:
-        """`requests`: for each node. What the store does afterwards because of them counts too."""
+        """`requests` holds one list per node. Background work that the requests cause afterwards is included in the
+        cost.
+        """
         files = [self._place / f"requests-{number}" for number in range(len(store.hosts))]
         commands = [
             wrk_command(f"https://{host}", own, file, again=again, seconds=self.seconds, threads=1, connections=clients // len(store.hosts))
@@ -59,7 +61,7 @@ class Loader:
         used = [after - former for after, former in zip(self._counters(store), before)]
         results = [wrk_result(store.name, output) for output in outputs]
         count = sum(result["count"] for result in results)
-        # A list that is used up within wrk's warm-up has no rate of its own.
+        # wrk reports no rate if the requests run out during its warm-up.
         rate = sum(result["rate"] or result["count"] / result["busy_microseconds"] * 1e6 for result in results)
         p50, p99 = (max(result[name] for result in results) / 1e3 for name in ("p50", "p99"))
         microseconds, disk_bytes, disk_flushes, network_bytes = (amount / count for amount in used)
@@ -70,8 +72,12 @@ class Loader:
 
 
 def disk_counters(place: Path) -> tuple[float, float]:
-    """Bytes written to the disk under `place`, and how often it has flushed its cache for a sync: fields 7 and 16 (Linux, iostats.rst).
-    Not a number where that is unknown. A process's own counter is of no use: it counts a large page of the cache whole, however little changes."""
+    """Returns the bytes written to the disk that holds `place`, and its cache flushes: fields 7 and 16 (Linux,
+    iostats.rst).
+
+    Unknown values are NaN. The per-process counter is unusable: it counts a whole large page of the page cache, however
+    little of it changed.
+    """
     number = place.stat().st_dev
     device = Path(f"/sys/dev/block/{os.major(number)}:{os.minor(number)}").resolve()
     disk = device.parent if (device / "partition").exists() else device
@@ -83,5 +89,5 @@ def disk_counters(place: Path) -> tuple[float, float]:
 
 
 def loopback_bytes() -> int:
-    """Between clients and nodes, and among the nodes."""
+    """Returns the loopback traffic, which covers both client-to-node and node-to-node messages."""
     return next(int(line.split(":")[1].split()[0]) for line in Path("/proc/net/dev").read_text().splitlines() if line.split()[0].startswith("lo:"))

@@ -1,4 +1,4 @@
-"""What an idle leader costs after its start and after a lot of writes: it should be the same."""
+"""Checks that an idle leader costs the same after many writes as right after its start."""
 from __future__ import annotations
 
 import re
@@ -15,23 +15,23 @@ from .table import Table, say
 
 WRITES = 100_000
 TURN_SECONDS = 10
-# Requests are made before each turn: more than are sent in it.
-SPARE = 1.5
-WRITES_PER_SECOND_AT_FIRST = 6_000
+# Requests are prepared before each turn, with this much headroom over the expected rate.
+HEADROOM = 1.5
+INITIAL_WRITES_PER_SECOND = 6_000
 
-# What the writes left to do is done by then.
+# Long enough for the background work caused by the writes to finish.
 SETTLE_SECONDS = 10
 IDLE_SECONDS = 20
-# What the clock of the scheduler and the nodes' own housekeeping make uncertain.
+# The allowed cost ratio, with room for noise from the scheduler's clock and the nodes' housekeeping.
 TIMES = 1.25
 
 
 @dataclass
 class Cost:
-    """Of a second in which nobody asks for anything."""
+    """The cost of one second without requests."""
 
     core_percent: float
-    # None for a version that does not count them.
+    # Event loop tasks per second; None if the release lacks that metric.
     tasks: float | None
 
 
@@ -55,18 +55,18 @@ def measure_idle(table: Table, conclave: Conclave, place: Path, *, threads: int)
 
 
 def write(conclave: Conclave, place: Path, threads: int) -> int:
-    """How many writes it were."""
-    first, written, rate = applied(conclave), 0, float(WRITES_PER_SECOND_AT_FIRST)
+    """Writes until at least WRITES log entries have been applied. Returns their number."""
+    first, written, rate = applied_index(conclave), 0, float(INITIAL_WRITES_PER_SECOND)
     while written < WRITES:
-        requests = conclave.writes(LEADER, int(SPARE * rate * TURN_SECONDS))
+        requests = conclave.writes(LEADER, int(HEADROOM * rate * TURN_SECONDS))
         load = wrk(conclave.url(LEADER), requests, place, again=False, seconds=TURN_SECONDS, threads=threads, pids=conclave.pids)
-        rate, written = load.requests_per_second, applied(conclave) - first
+        rate, written = load.requests_per_second, applied_index(conclave) - first
         say(f"  {written:,} writes, {rate:,.0f}/s")
     return written
 
 
-def applied(conclave: Conclave) -> int:
-    """The newest log entry that any node has applied."""
+def applied_index(conclave: Conclave) -> int:
+    """Returns the highest log index that any node has applied."""
     status = conclave.cluster.status()
     assert status is not None, "a healthy cluster tells its status"
     return max(member.applied or 0 for member in status.members)
@@ -77,7 +77,7 @@ def idle_cost(node: Node) -> Cost:
     began, tasks, seconds = time.monotonic(), task_count(node), cpu_seconds([node.pid])
     time.sleep(IDLE_SECONDS)
     took = time.monotonic() - began
-    # Before the page of metrics is made again.
+    # Read the CPU time first, so that it excludes rendering the metrics page again.
     core_percent = 100 * (cpu_seconds([node.pid]) - seconds) / took
     last = task_count(node)
     return Cost(core_percent, None if tasks is None or last is None else (last - tasks) / took)

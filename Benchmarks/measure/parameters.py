@@ -1,4 +1,4 @@
-"""What reads and writes of parameters cost a node, beside the same calls for secrets: in turns."""
+"""Compares the CPU cost of parameter reads and writes with that of the equivalent calls for secrets."""
 from __future__ import annotations
 
 import statistics
@@ -6,15 +6,15 @@ import uuid
 from pathlib import Path
 
 from support.node import Node
-from support.parameters import ByHand
+from support.parameters import RawSSM
 
 from .load import CONNECTIONS, VERSIONS_PER_SECRET, cpu_seconds, load_all, token, value, wait_until_quiet, without_trail, wrk
 from .table import Table
 
 FLOOR, GOAL = 1.3, 1.0
-# Reads go round so many names.
+# Reads cycle through this many names.
 READ_COUNT = 1_000
-# In each round, unless its time is up before.
+# Writes per round, unless the round's time runs out first.
 WRITE_COUNT = 6_000
 SECRET, KINDS = "secret", ("String", "SecureString")
 
@@ -24,26 +24,26 @@ def create(node: Node, side: str, names: list[str]) -> None:
     if side == SECRET:
         load_all(node, "CreateSecret", [{"Name": name, "ClientRequestToken": token(0), "SecretString": text} for name in names], connections=4)
     else:
-        load_all(ByHand(node), "PutParameter", [{"Name": name, "Type": side, "Value": text} for name in names], connections=4)
+        load_all(RawSSM(node), "PutParameter", [{"Name": name, "Type": side, "Value": text} for name in names], connections=4)
 
 
 def read(node: Node, side: str, name: str) -> bytes:
     if side == SECRET:
         return bytes(node.sign("GetSecretValue", {"SecretId": name}).render())
-    return bytes(ByHand(node).sign("GetParameter", {"Name": name, "WithDecryption": True}).render())
+    return bytes(RawSSM(node).sign("GetParameter", {"Name": name, "WithDecryption": True}).render())
 
 
 def write(node: Node, side: str, name: str, text: str) -> bytes:
     if side == SECRET:
         return bytes(node.sign("PutSecretValue", {"SecretId": name, "ClientRequestToken": str(uuid.uuid4()), "SecretString": text}).render())
-    return bytes(ByHand(node).sign("PutParameter", {"Name": name, "Type": side, "Value": text, "Overwrite": True}).render())
+    return bytes(RawSSM(node).sign("PutParameter", {"Name": name, "Type": side, "Value": text, "Overwrite": True}).render())
 
 
 def measure_parameters(table: Table, place: Path, loops: int, rounds: int, seconds: int) -> None:
     node = Node(place / "parameters", options=["--event-loops", str(loops), *without_trail()], log_level="info")
 
     def cost(requests: list[bytes], again: bool) -> float:
-        """Processor time of one call in microseconds, with the work that the node puts off."""
+        """Returns the CPU microseconds per call, including the node's deferred work."""
         wait_until_quiet([node.pid])
         before = cpu_seconds([node.pid])
         load = wrk(node.endpoint, requests, place, again=again, seconds=seconds, threads=loops, pids=[node.pid])
@@ -57,7 +57,7 @@ def measure_parameters(table: Table, place: Path, loops: int, rounds: int, secon
         read_names = {side: [f"/read/{side}/{number:06d}" for number in range(READ_COUNT)] for side in sides}
         for side in sides:
             create(node, side, read_names[side])
-            # The first read of a secret in a day writes its date.
+            # Warm up, since the day's first read of a secret also writes its access date.
             cost([read(node, side, name) for name in read_names[side]], again=True)
         reads: dict[str, list[float]] = {side: [] for side in sides}
         writes: dict[str, list[float]] = {side: [] for side in sides}

@@ -1,4 +1,4 @@
-"""How far a region's replicas are behind their primaries, how fast they catch up, and what replication costs the primary's nodes."""
+"""Measures cross-region replication: replica lag, catch-up speed, and the cost for the primary's nodes."""
 from __future__ import annotations
 
 import json
@@ -20,7 +20,7 @@ from .load import cpu_seconds, load_all, token, value, without_trail
 from .table import Table, say
 
 REGION = "eu-west-1"
-# Secrets may have about 100 versions, so the load goes round so many.
+# A secret can hold only about 100 versions, so the writes are spread over this many secrets.
 BUSY_SECRETS = 1_000
 RATES = (100, 1_000)
 TICK_SECONDS = 0.01
@@ -33,14 +33,14 @@ DEADLINE_SECONDS = 120
 
 
 class Regions:
-    """Three nodes that have the primaries, and one that has the replicas."""
+    """A three-node region with the primary secrets, and a one-node region with their replicas."""
 
     def __init__(self, place: Path, stack: ExitStack) -> None:
         self.home = Conclave(place / "home", stack)
         port, = free_ports(1)
         self.away = Node(place / "away", region=REGION, peer_address=f"127.0.0.1:{port}", options=without_trail(), log_level="info")
         stack.callback(self.away.end)
-        # A replica's account is the same in both.
+        # A replica belongs to the same account as its primary, so both regions need the same account ID.
         with self.home.door(LEADER).connect() as connection:
             arn = connection.exchange(self.home.door(LEADER).sign("DescribeSecret", {"SecretId": "read"}).render()).json["ARN"]
         self.away.account = arn.split(":")[4]
@@ -67,13 +67,13 @@ class Regions:
     def resume(self) -> None:
         self._operate(self._home_data, "resume", REGION)
 
-    def is_level(self) -> bool:
-        """Whether the region has everything."""
+    def is_caught_up(self) -> bool:
+        """Whether the replica region has received every change."""
         regions = json.loads(self._operate(self._home_data, "list", "--format", "json"))["regions"]
         return all(row["pending_changes"] == 0 for row in regions)
 
-    def wait_until_level(self) -> None:
-        wait_for(self.is_level, DEADLINE_SECONDS, "the replicas to have every change")
+    def wait_until_caught_up(self) -> None:
+        wait_for(self.is_caught_up, DEADLINE_SECONDS, "the replicas to have every change")
 
     def create(self, prefix: str, count: int, *, replicated: bool = True) -> list[str]:
         names = [f"{prefix}/{number:06d}" for number in range(count)]
@@ -105,19 +105,20 @@ def measure_lag(table: Table, regions: Regions, seconds: int) -> None:
     busy = regions.create("busy", BUSY_SECRETS)
     for rate in RATES:
         say(f"replicas under {rate} writes a second")
-        regions.wait_until_level()
-        with writes(regions, busy, rate) as count:
+        regions.wait_until_caught_up()
+        with background_writes(regions, busy, rate) as count:
             lags = sorted(probe(regions, f"lag/{rate}", seconds))
             written = count()
-        median, late = statistics.median(lags), lags[len(lags) * 99 // 100]
+        median, p99 = statistics.median(lags), lags[len(lags) * 99 // 100]
         table.add(
             f"2 regions: from a write's answer until its replica has it, at {written / seconds:.0f} writes a second; median / p99, ms",
-            f"{median * 1e3:.0f} / {late * 1e3:.0f}", goal=f"p99 < {LAG_SECONDS * 1e3:.0f}", met=late < LAG_SECONDS)
+            f"{median * 1e3:.0f} / {p99 * 1e3:.0f}", goal=f"p99 < {LAG_SECONDS * 1e3:.0f}", met=p99 < LAG_SECONDS)
 
 
 @contextmanager
-def writes(regions: Regions, names: Sequence[str], rate: int) -> Iterator[Callable[[], int]]:
-    """Writes at this rate, as long as the nodes keep up. Gives how many there were."""
+def background_writes(regions: Regions, names: Sequence[str], rate: int) -> Iterator[Callable[[], int]]:
+    """Writes at `rate` in the background, as far as the nodes keep up. Yields a function that returns the count so far.
+    """
     door, text, stop = regions.home.door(LEADER), value(), threading.Event()
     written = 0
 
@@ -144,7 +145,7 @@ def writes(regions: Regions, names: Sequence[str], rate: int) -> Iterator[Callab
 
 
 def probe(regions: Regions, prefix: str, seconds: int) -> list[float]:
-    """Writes a new secret's value, and reads its replica until that has it, again and again."""
+    """Repeatedly creates a replicated secret and polls until its replica is readable. Returns the lags in seconds."""
     door = regions.home.door(LEADER)
     until = time.monotonic() + seconds
     lags: list[float] = []
@@ -170,38 +171,39 @@ def probe(regions: Regions, prefix: str, seconds: int) -> list[float]:
     return lags
 
 
-# ---------------------------------------------------------------- after a pause, and what it costs
+# ---------------------------------------------------------------- catch-up after a pause, and CPU cost
 
 
 def measure_catching_up(table: Table, regions: Regions, changes: int) -> None:
     say(f"{changes:,} secrets change while the region is paused")
     names = regions.create("late", changes)
-    regions.wait_until_level()
+    regions.wait_until_caught_up()
     regions.pause()
     regions.write_each(names)
     regions.resume()
     began = time.monotonic()
-    regions.wait_until_level()
+    regions.wait_until_caught_up()
     taken = time.monotonic() - began
     table.add(
         f"2 regions: {changes:,} changed secrets caught up, s", f"{taken:.1f}", goal=f"< {CATCH_UP_SECONDS}", met=taken < CATCH_UP_SECONDS)
 
 
 def measure_cost(table: Table, regions: Regions, rounds: int, count: int) -> None:
-    """Each write is to another secret, so that no two are delivered as one."""
+    """Writes each secret once per round, so that no two writes are merged into one delivery."""
     sides = {replicated: regions.create(f"cost/{replicated}", count, replicated=replicated) for replicated in (True, False)}
-    regions.wait_until_level()
+    regions.wait_until_caught_up()
 
     def cost(names: Sequence[str]) -> float:
-        """Processor seconds of the primary's nodes for one write, with all that comes of it."""
+        """Returns the CPU seconds per write on the primary's nodes, including the background work that it causes."""
         before = cpu_seconds(regions.home.pids)
         regions.write_each(names)
 
-        # Asking costs the nodes as much as dozens of writes. So both sides get the same time to finish, and are asked after the clock is read.
+        # A status query costs the nodes as much as dozens of writes. Both variants therefore get the same time to
+        # finish, and the query runs after the CPU time is read.
         def finished() -> float:
             time.sleep(FINISH_SECONDS)
             taken = cpu_seconds(regions.home.pids) - before
-            return taken if regions.is_level() else 0
+            return taken if regions.is_caught_up() else 0
 
         return float(wait_for(finished, DEADLINE_SECONDS, "the replicas to have every change")) / len(names)
 

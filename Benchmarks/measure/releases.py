@@ -1,6 +1,8 @@
-"""Beside the release before this one, under the same load, in turns: what a request costs the processor of one node, and how fast three are read.
+"""Compares with the previous release under the same load: CPU cost per request on one node, and read throughput on
+three.
 
-The processor's time differs by a tenth from hour to hour on a machine that others use, so the goal is one for instructions."""
+CPU time varies by 10% from hour to hour on a shared machine, so the goal for the cost is set in instructions.
+"""
 from __future__ import annotations
 
 import shutil
@@ -17,7 +19,7 @@ from .instructions import measure_instructions
 from .load import CONNECTIONS, secrets_for_puts, signed_puts, value, without_trail, wrk
 from .table import Table, say
 
-# More than a node of one event loop takes.
+# Higher than the write rate that a node with one event loop can sustain.
 WRITES_PER_SECOND = 12_000
 
 
@@ -34,11 +36,11 @@ def measure_releases(table: Table, place: Path, loops: int, rounds: int, seconds
             node.start()
             node.client().create_secret(Name="read", SecretString=value())
             node.stop()
-        for name, cost in (("GetSecretValue", read), ("PutSecretValue", write)):
+        for name, cost in (("GetSecretValue", read_cost), ("PutSecretValue", write_cost)):
             costs: list[tuple[float, float]] = []
             for number in range(rounds):
                 say(f"{name}, round {number + 1} of {rounds}")
-                # Each begins as often as the other.
+                # Alternate which release goes first.
                 turns = nodes if number % 2 == 0 else nodes[::-1]
                 taken = {node.binary: in_new_process(node, cost, place, loops, seconds) for node in turns}
                 costs.append((taken[nodes[0].binary], taken[old]))
@@ -73,7 +75,7 @@ def measure_cluster_reads(table: Table, place: Path, old: Path, threads: int, ro
 
 
 def in_new_process(node: Node, cost: Callable[[Node, Path, int, int], float], place: Path, loops: int, seconds: int) -> float:
-    """Where a process has its memory makes a tenth of its speed, and holds until it ends."""
+    """Measures in a new process, since memory layout changes a process's speed by 10% for its whole lifetime."""
     node.start()
     taken = cost(node, place, loops, seconds)
     node.stop()
@@ -89,14 +91,14 @@ def report(table: Table, name: str, costs: Sequence[tuple[float, float]]) -> Non
     )
 
 
-def read(node: Node, place: Path, loops: int, seconds: int) -> float:
-    """Processor seconds of the server for one request."""
+def read_cost(node: Node, place: Path, loops: int, seconds: int) -> float:
+    """Returns the server's CPU seconds per request."""
     request = node.sign("GetSecretValue", {"SecretId": "read"}).render()
     load = wrk(node.endpoint, [request], place, again=True, seconds=seconds, threads=loops, pids=[node.pid])
     return load.server_cores / load.requests_per_second
 
 
-def write(node: Node, place: Path, loops: int, seconds: int) -> float:
+def write_cost(node: Node, place: Path, loops: int, seconds: int) -> float:
     count = WRITES_PER_SECOND * seconds
     requests = signed_puts(node, secrets_for_puts(node, count, value()[:8]), count)
     load = wrk(node.endpoint, requests, place, again=False, seconds=seconds, threads=loops, pids=[node.pid])

@@ -1,4 +1,4 @@
-"""What three nodes need for so many clients, calculated from what single requests have cost."""
+"""Estimates the resources that three nodes need for a given number of clients, from measured per-request costs."""
 from __future__ import annotations
 
 import math
@@ -10,18 +10,18 @@ from .fleet_turn import Turn
 from .table import markdown
 
 CLIENT_COUNTS = (100, 10_000, 1_000_000)
-# Each client has a secret of its own. Once in each period it connects, reads some secrets, and disconnects.
+# Each client has its own secret. Once per period it connects, reads some secrets, and disconnects.
 PERIOD_SECONDS, READS, VERSIONS, WRITE_SHARE = 300, 10, 5, 0.02
-# With one node lost, the two others are at most so busy.
+# The maximum CPU utilization of the two remaining nodes when one is down.
 UTILIZATION = 0.5
 DAY_SECONDS = 86_400
 
 
 @dataclass(frozen=True)
 class Footprint:
-    # Of all nodes.
+    # Summed over all nodes.
     idle_cores: float
-    # The others are of one node.
+    # The remaining fields are per node.
     memory_bytes: float
     bytes_per_connection: float
     bytes_per_secret: float
@@ -29,8 +29,8 @@ class Footprint:
 
 
 def sizing(turns: Mapping[str, Turn], footprint: Footprint) -> str:
-    """`turns`: by the name of the row."""
-    columns = [needs(clients, turns, footprint) for clients in CLIENT_COUNTS]
+    """Returns the sizing section of the report. `turns` is keyed by benchmark row name."""
+    columns = [requirements(clients, turns, footprint) for clients in CLIENT_COUNTS]
     lines = [[what, *(column[what] for column in columns)] for what in columns[0]]
     return (
         f"Measured: three idle nodes take {footprint.idle_cores:.2f} cores. A node has up to {size(footprint.memory_bytes)} of memory under load, "
@@ -39,39 +39,41 @@ def sizing(turns: Mapping[str, Turn], footprint: Footprint) -> str:
         + markdown(["calculated, for each of three nodes", *(f"{clients:,} clients" for clients in CLIENT_COUNTS)], lines))
 
 
-def needs(clients: int, turns: Mapping[str, Turn], footprint: Footprint) -> dict[str, str]:
+def requirements(clients: int, turns: Mapping[str, Turn], footprint: Footprint) -> dict[str, str]:
     connections = clients / PERIOD_SECONDS
     reads = connections * READS
     writes = reads * WRITE_SHARE
 
-    def each_second(of: Callable[[Turn], float]) -> float:
-        """Of all nodes. Requests share syncs and messages only at rates that a few clients cannot reach."""
+    def per_second(of: Callable[[Turn], float]) -> float:
+        """Returns the total for all nodes. Requests share syncs and messages only at rates that a few clients cannot
+        reach.
+        """
         total = connections * max(0, of(turns["connections"]) - of(turns["reads"]))
         for rate, few, many in ((reads, turns["few-reads"], turns["reads"]), (writes, turns["few-writes"], turns["writes"])):
             total += max(min(rate, few.rate) * of(few), rate * of(many))
         return total
 
-    cores = footprint.idle_cores + each_second(lambda turn: turn.microseconds) / 1e6
+    cores = footprint.idle_cores + per_second(lambda turn: turn.microseconds) / 1e6
     return {
-        "reads / writes a second, on all nodes together": f"{figure(reads)} / {figure(writes)}",
-        "busy cores": figure(cores / NODES),
+        "reads / writes a second, on all nodes together": f"{format_number(reads)} / {format_number(writes)}",
+        "busy cores": format_number(cores / NODES),
         "cores to plan for": str(math.ceil(cores / (NODES - 1) / UTILIZATION)),
         "memory apart from the page cache": size(footprint.memory_bytes),
         "the same if clients keep their connections": size(footprint.memory_bytes + clients / NODES * footprint.bytes_per_connection),
         "database, best all in the page cache": size(clients * VERSIONS * footprint.bytes_per_secret),
         "a day of the audit trail, with copies": size((reads + writes) * DAY_SECONDS * footprint.bytes_per_record),
-        "written to disk, a second": size(each_second(lambda turn: turn.disk_bytes) / NODES),
-        "syncs a second": figure(each_second(lambda turn: turn.disk_flushes) / NODES),
-        "network, a second": size(each_second(lambda turn: turn.network_bytes) / NODES),
+        "written to disk, a second": size(per_second(lambda turn: turn.disk_bytes) / NODES),
+        "syncs a second": format_number(per_second(lambda turn: turn.disk_flushes) / NODES),
+        "network, a second": size(per_second(lambda turn: turn.network_bytes) / NODES),
     }
 
 
-def figure(number: float) -> str:
-    """Two significant digits."""
+def format_number(number: float) -> str:
+    """Formats a number with two significant digits."""
     rounded = float(f"{number:.2g}")
     return f"{rounded:,.0f}" if rounded >= 10 else f"{rounded:g}"
 
 
 def size(count: float) -> str:
     unit, factor = next(((unit, factor) for unit, factor in (("GiB", 2**30), ("MiB", 2**20)) if count >= factor), ("KiB", 2**10))
-    return f"{figure(count / factor)} {unit}"
+    return f"{format_number(count / factor)} {unit}"

@@ -1,4 +1,4 @@
-"""What it takes to verify, repair and compact a large state."""
+"""Measures the time and memory needed to verify, repair and compact a large state."""
 from __future__ import annotations
 
 import json
@@ -20,12 +20,12 @@ from .load import create_secrets, without_trail
 from .table import Table, say
 
 MEMORY_MIB = 200
-TIMES_SHA256SUM = 3
+SHA256SUM_RATIO_MAX = 3
 SECONDS_MAX = 600
 
 
-def until(is_done: Callable[[], object], nodes: list[Node]) -> tuple[float, float]:
-    """The seconds until then, and the most MiB that one of the nodes has had besides the page cache."""
+def measure_until(is_done: Callable[[], object], nodes: list[Node]) -> tuple[float, float]:
+    """Waits for `is_done`. Returns the elapsed seconds, and the peak MiB of any node, excluding the page cache."""
     began, memory = time.monotonic(), 0
     while not is_done():
         assert time.monotonic() - began < SECONDS_MAX and all(node.is_running for node in nodes), nodes[-1].log_tail()
@@ -34,13 +34,13 @@ def until(is_done: Callable[[], object], nodes: list[Node]) -> tuple[float, floa
     return time.monotonic() - began, memory / 2**20
 
 
-def start(node: Node, *others: Node) -> tuple[float, float]:
+def timed_start(node: Node, *others: Node) -> tuple[float, float]:
     node.start(same_port=True, wait=False)
-    return until((node.data / "address").exists, [*others, node])
+    return measure_until((node.data / "address").exists, [*others, node])
 
 
 def measure_verification(table: Table, place: Path, sizes: list[int]) -> None:
-    """The last release stores the secrets, so that the first start after an upgrade is measured too."""
+    """Stores the secrets with the last release, so that the first start after an upgrade is measured too."""
     old = subprocess.run([REPOSITORY / "Cluster/previous", "--last", "--build"], capture_output=True, text=True, check=True).stdout.strip()
     for size in sizes:
         what, cluster = f"{size:,} secrets", Cluster(place / f"verification-{size}", binary=old, options=without_trail())
@@ -50,7 +50,7 @@ def measure_verification(table: Table, place: Path, sizes: list[int]) -> None:
             create_secrets(source, range(size))
             assert source.stop() == 0
             source.binary = cluster.binary = executable()
-            seconds, memory = start(source)
+            seconds, memory = timed_start(source)
             table.add(f"{what}: first start after an upgrade, s", f"{seconds:.1f}")
             table.add("… memory, MiB", f"{memory:.0f}", goal=f"< {MEMORY_MIB}", met=memory < MEMORY_MIB)
             wait_for(lambda node=source: read_status(node.data)["level"] == LEVEL, SECONDS_MAX, "the upgrade to finish")
@@ -67,10 +67,10 @@ def measure_start(table: Table, node: Node, what: str) -> None:
     began = time.monotonic()
     subprocess.run(["sha256sum", file], check=True, capture_output=True)
     hashing = time.monotonic() - began
-    seconds, memory = start(node)
+    seconds, memory = timed_start(node)
     table.add(
         f"{what}, {file.stat().st_size >> 20} MiB: start with verification, s; peer sha256sum", f"{seconds:.2f}", f"{hashing:.2f}",
-        f"{seconds / hashing:.2f}", f"≤ {TIMES_SHA256SUM}", seconds <= TIMES_SHA256SUM * hashing)
+        f"{seconds / hashing:.2f}", f"≤ {SHA256SUM_RATIO_MAX}", seconds <= SHA256SUM_RATIO_MAX * hashing)
     table.add("… memory, MiB", f"{memory:.0f}", goal=f"< {MEMORY_MIB}", met=memory < MEMORY_MIB)
     began = time.monotonic()
     report = json.loads(conclave("operator", "compact", "--data-dir", node.data, "--format", "json").stdout)
@@ -83,6 +83,6 @@ def measure_repair(table: Table, cluster: Cluster, what: str) -> None:
     assert node.stop() == 0
     with (node.data / "state" / "data.mdb").open("r+b") as file:
         file.write(bytes(PAGE_BYTES))
-    seconds, memory = start(node, source)
+    seconds, memory = timed_start(node, source)
     table.add(f"{what}: start with a repair, s", f"{seconds:.1f}")
     table.add("… memory of either node, MiB", f"{memory:.0f}", goal=f"< {MEMORY_MIB}", met=memory < MEMORY_MIB)

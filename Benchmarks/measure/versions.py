@@ -1,4 +1,4 @@
-"""What a write costs three nodes when its secret has many versions, beside one that has few, in turns."""
+"""Compares the cost of a write on three nodes for secrets with many versions and with few."""
 from __future__ import annotations
 
 import statistics
@@ -10,18 +10,18 @@ from .load import CONNECTIONS, load_all, signed_puts, token, value, wrk
 from .table import Table, say
 
 MANY = 80
-# Secrets may have about 100 versions, so each side takes this many writes for each of its secrets.
+# A secret can hold only about 100 versions, so each secret gets only this many measured writes.
 WRITES_PER_SECRET = 15
-# To each side in each round: about a second's work.
+# Writes per variant and round: about one second of work.
 WRITES = 4_000
-TIMES = 1.05
+RATIO_MAX = 1.05
 
 
 def measure_versions(table: Table, conclave: Conclave, place: Path, *, rounds: int, threads: int) -> None:
     door, url, pids = conclave.door(LEADER), conclave.url(LEADER), conclave.pids
 
     def cost(names: list[str]) -> float:
-        """Processor seconds of all nodes for one write."""
+        """Returns the CPU seconds per write, summed over all nodes."""
         load = wrk(url, signed_puts(door, names, WRITES), place, again=False, seconds=2, threads=threads, pids=pids)
         return load.server_cores / load.requests_per_second
 
@@ -35,7 +35,7 @@ def measure_versions(table: Table, conclave: Conclave, place: Path, *, rounds: i
         load_all(door, "PutSecretValue", [{"SecretId": name, "ClientRequestToken": str(uuid.uuid4()), "SecretString": text} for name in sides[MANY]])
     costs = []
     for number in range(rounds):
-        # Each begins as often as the other.
+        # Alternate which variant goes first.
         order = (1, MANY) if number % 2 else (MANY, 1)
         taken = {versions: cost(sides[versions]) for versions in order}
         costs.append((taken[MANY], taken[1]))
@@ -43,5 +43,5 @@ def measure_versions(table: Table, conclave: Conclave, place: Path, *, rounds: i
     ratio = statistics.median(one / other for one, other in costs)
     table.add(
         f"3 nodes: processor time of a write to a secret of {MANY} versions and more, us, {CONNECTIONS} clients; peer secrets of few versions",
-        f"{many:.0f}", f"{few:.0f}", f"{ratio:.3f}", f"<= {TIMES}", ratio <= TIMES,
+        f"{many:.0f}", f"{few:.0f}", f"{ratio:.3f}", f"<= {RATIO_MAX}", ratio <= RATIO_MAX,
     )

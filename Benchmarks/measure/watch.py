@@ -1,4 +1,4 @@
-"""How soon a watcher hears of a write, what idle watchers cost a node, and how long the command line takes to read a secret."""
+"""Measures watch latency, the cost of idle watchers, and how long the command line takes to read a secret."""
 from __future__ import annotations
 
 import json
@@ -23,14 +23,14 @@ from .table import Table, say
 
 WATCHERS = 10_000
 WRITES_PER_ROUND = 30
-# As our own clients wait.
+# The same long-poll duration that Conclave's own clients use.
 WAIT_SECONDS = 55
-# For a call to reach its node and begin to wait.
+# Time for a watch call to reach its node and start waiting.
 SETTLE_SECONDS = 0.02
 
 CORE_PERCENT_GOAL, CORE_PERCENT_FLOOR = 2, 10
 MEMORY_MIB_GOAL, MEMORY_MIB_FLOOR = 300, 1024
-TIMES_GOAL, TIMES_FLOOR = 20, 5
+SPEEDUP_GOAL, SPEEDUP_FLOOR = 20, 5
 
 
 def measure_watch(table: Table, place: Path, watchers: int, *, rounds: int, seconds: int) -> None:
@@ -39,7 +39,7 @@ def measure_watch(table: Table, place: Path, watchers: int, *, rounds: int, seco
         say(f"3 nodes with {watchers:,} secrets")
         create_secrets(conclave.door(LEADER), range(watchers))
         count = rounds * WRITES_PER_ROUND
-        # A follower learns of a commit after the leader does, so the two ways differ.
+        # A follower learns of a commit later than the leader, so measure both directions.
         measure_lag(table, conclave, LEADER, FOLLOWER, range(count), watchers)
         measure_lag(table, conclave, FOLLOWER, LEADER, range(count, 2 * count), watchers)
         measure_get(table, conclave.door(FOLLOWER), rounds)
@@ -52,15 +52,15 @@ def watch_call(door: Door, name: str, **members: Any) -> bytes:
     return bytes(signer.sign(None, body, host=door.host, signed=[("X-Amz-Target", "Conclave.WatchSecrets")]).render())
 
 
-def accepted(connection: Connection) -> Any:
+def read_success(connection: Connection) -> Any:
     answer = connection.read_answer()
     assert answer.status == 200, answer
     return answer.json
 
 
-def cursor_of_now(door: Door, connection: Connection) -> str:
+def current_cursor(door: Door, connection: Connection) -> str:
     connection.send(watch_call(door, secret_name(0)))
-    return str(accepted(connection)["Cursor"])
+    return str(read_success(connection)["Cursor"])
 
 
 def put_call(door: Door, name: str, number: int) -> bytes:
@@ -72,7 +72,7 @@ def measure_lag(table: Table, conclave: Conclave, writer_role: str, watcher_role
     writer_door, watcher_door = conclave.door(writer_role), conclave.door(watcher_role)
     writes, lags = [], []
     with writer_door.connect() as writer, watcher_door.connect() as watcher:
-        cursor = cursor_of_now(watcher_door, watcher)
+        cursor = current_cursor(watcher_door, watcher)
         for number in numbers:
             name = secret_name(number % secrets)
             put = put_call(writer_door, name, number)
@@ -80,20 +80,20 @@ def measure_lag(table: Table, conclave: Conclave, writer_role: str, watcher_role
             time.sleep(SETTLE_SECONDS)
             began = time.perf_counter()
             writer.send(put)
-            written = accepted(writer)
+            written = read_success(writer)
             answered = time.perf_counter()
-            heard = accepted(watcher)
+            notification = read_success(watcher)
             lags.append(1000 * (time.perf_counter() - answered))
             writes.append(1000 * (answered - began))
-            assert [change["VersionId"] for change in heard["Changes"]] == [written["VersionId"]], heard
-            cursor = heard["Cursor"]
+            assert [change["VersionId"] for change in notification["Changes"]] == [written["VersionId"]], notification
+            cursor = notification["Cursor"]
     ratio = statistics.median(lags) / statistics.median(writes)
     table.add(
-        f"from a write's answer by {writer_role} until a watcher on {watcher_role} knows, median / p99, ms", spread(lags),
-        f"the write: {spread(writes)}", f"{ratio:.2f}", goal="< 1", met=ratio < 1)
+        f"from a write's answer by {writer_role} until a watcher on {watcher_role} knows, median / p99, ms", median_and_p99(lags),
+        f"the write: {median_and_p99(writes)}", f"{ratio:.2f}", goal="< 1", met=ratio < 1)
 
 
-def spread(times: list[float]) -> str:
+def median_and_p99(times: list[float]) -> str:
     return f"{statistics.median(times):.2f} / {statistics.quantiles(times, n=100, method='inclusive')[98]:.2f}"
 
 
@@ -109,18 +109,18 @@ def measure_get(table: Table, door: Door, rounds: int) -> None:
         return 1000 * (time.perf_counter() - began), printed.strip()
 
     aws = [str(Path(sys.executable).with_name("aws")), "secretsmanager", "get-secret-value", "--query", "SecretString", "--output", "text"]
-    # The first round fills the caches of both, and does not count.
+    # The first round warms the caches of both commands and is discarded.
     turns = [(run([executable(), "secret", "get", "read"]), run([*aws, "--secret-id", "read"])) for _ in range(rounds + 1)][1:]
     assert all(ours[1] == theirs[1] for ours, theirs in turns), "the two commands print different values"
     our_time, their_time = (statistics.median(turn[side][0] for turn in turns) for side in (0, 1))
     ratio = their_time / our_time
     table.add(
         "`conclave secret get`, whole process, ms", f"{our_time:.1f}", f"AWS CLI: {their_time:.0f}", f"{ratio:.1f}",
-        goal=f">= {TIMES_GOAL} (floor {TIMES_FLOOR})", met=ratio >= TIMES_GOAL)
+        goal=f">= {SPEEDUP_GOAL} (floor {SPEEDUP_FLOOR})", met=ratio >= SPEEDUP_GOAL)
 
 
 class IdleWatchers:
-    """Each has a connection and a secret of its own, and calls again when its wait is over."""
+    """A set of watchers, each with its own connection and secret. Each calls again when its long poll ends."""
 
     def __init__(self, door: Door, stack: ExitStack) -> None:
         self.heard: list[str] = []
@@ -129,25 +129,25 @@ class IdleWatchers:
         self._context = tls_context(door.ca_file)
         self._selector = stack.enter_context(selectors.DefaultSelector())
         with door.connect() as connection:
-            self._first_cursor = cursor_of_now(door, connection)
+            self._first_cursor = current_cursor(door, connection)
 
     def add(self, number: int) -> None:
-        """First waits differ, so that the calls are spread evenly from the start."""
+        """Adds a watcher. Initial waits are staggered, so that calls are spread evenly from the start."""
         host, _, port = self._door.host.rpartition(":")
         connection = self._stack.enter_context(Connection((host, int(port)), self._context))
         self._selector.register(connection.socket, selectors.EVENT_READ, (connection, secret_name(number)))
-        # Also takes the session tickets off the socket, which would look like an answer.
+        # This call also consumes the TLS session tickets, which would make the socket look readable.
         connection.send(watch_call(self._door, secret_name(number), Cursor=self._first_cursor, WaitSeconds=0))
-        cursor = accepted(connection)["Cursor"]
+        cursor = read_success(connection)["Cursor"]
         connection.send(watch_call(self._door, secret_name(number), Cursor=cursor, WaitSeconds=1 + number % WAIT_SECONDS))
 
     def serve(self, seconds: float) -> int:
-        """How many calls ended meanwhile."""
+        """Renews finished watch calls for `seconds`. Returns how many finished."""
         end, calls = time.monotonic() + seconds, 0
         while True:
             for key, _ in self._selector.select(max(0, end - time.monotonic())):
                 connection, name = key.data
-                answer = accepted(connection)
+                answer = read_success(connection)
                 self.heard += [change["Name"] for change in answer["Changes"]]
                 connection.send(watch_call(self._door, name, Cursor=answer["Cursor"], WaitSeconds=WAIT_SECONDS))
                 calls += 1
@@ -158,14 +158,14 @@ class IdleWatchers:
 def measure_idle(table: Table, conclave: Conclave, count: int, seconds: int) -> None:
     node = conclave.node(FOLLOWER)
     door = conclave.door_of(node)
-    # Only now, so that the nodes have the limit that they get by themselves.
+    # Raise the open-file limit only now, so that the nodes do not inherit it.
     _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
     with ExitStack() as stack:
         watchers = IdleWatchers(door, stack)
 
         def cost(seconds: float) -> tuple[float, float, float]:
-            """Percent of a core, MiB, and calls a second."""
+            """Returns the node's CPU use in percent of a core, its memory in MiB, and the calls per second."""
             began, used = time.monotonic(), cpu_seconds([node.pid])
             calls = watchers.serve(seconds)
             took = time.monotonic() - began
@@ -180,7 +180,7 @@ def measure_idle(table: Table, conclave: Conclave, count: int, seconds: int) -> 
         core, memory, rate = cost(seconds)
         with door.connect() as writer:
             writer.send(put_call(door, secret_name(count - 1), -1))
-            accepted(writer)
+            read_success(writer)
         watchers.serve(1)
         assert watchers.heard == [secret_name(count - 1)], f"the watchers heard of {watchers.heard}"
     what = f"a follower with {count:,} idle watchers"

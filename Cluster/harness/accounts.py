@@ -1,4 +1,4 @@
-"""The account that two regions share."""
+"""Helpers for the account that two regions share."""
 from __future__ import annotations
 
 import random
@@ -9,11 +9,11 @@ from .cluster import Cluster
 from .program import Refused
 from .system import wait_for
 
-PATIENCE_SECONDS = 60
+RETRY_SECONDS = 60
 
 
 class Caller:
-    """The run itself as a client of one region."""
+    """A client through which the harness itself calls one region."""
 
     def __init__(self, cluster: Cluster, service: str = "secretsmanager") -> None:
         self._region = cluster.region
@@ -23,18 +23,19 @@ class Caller:
         return self._endpoints.call(random.choice(self._endpoints.nodes()), operation, **parameters)
 
     def insist(self, operation: str, **parameters: Any) -> dict[str, Any]:
-        """For what may be repeated.
+        """Retries the call until it succeeds. Use it only for calls that are safe to repeat.
 
-        :raises NotInTime: when it does not succeed."""
+        :raises NotInTime: if the call does not succeed in time.
+        """
         def attempt() -> dict[str, Any]:
             answer = self.call(operation, **parameters)
             return answer.response if answer.kind == "ok" else {}
 
-        return wait_for(attempt, PATIENCE_SECONDS, f"{operation} to succeed in {self._region}")
+        return wait_for(attempt, RETRY_SECONDS, f"{operation} to succeed in {self._region}")
 
 
 def share_key(home: Cluster, other: Cluster) -> None:
-    """From now on all clients in both regions sign as one user of the home."""
+    """Makes all clients in both regions sign as one new user, created in the account's home region."""
     iam = Caller(home, "iam")
     iam.insist("create_user", UserName="clients")
     iam.insist("attach_user_policy", UserName="clients", PolicyArn="arn:aws:iam::aws:policy/AdministratorAccess")
@@ -45,9 +46,10 @@ def share_key(home: Cluster, other: Cluster) -> None:
 
 
 def set_user(pair: tuple[Cluster, Cluster], name: str, is_there: bool) -> str:
-    """Makes or deletes a user in the first region that takes the change, and names that.
+    """Creates or deletes a user in the first region that accepts the change, and returns that region's name.
 
-    :raises Refused: when none says that it has."""
+    :raises Refused: if no region acknowledges the change.
+    """
     pair[0].users.pop(name, None)
     for cluster in pair:
         if Caller(cluster, "iam").call("create_user" if is_there else "delete_user", UserName=name).kind == "ok":
@@ -57,11 +59,14 @@ def set_user(pair: tuple[Cluster, Cluster], name: str, is_there: bool) -> str:
 
 
 def wait_for_users(one: Cluster, other: Cluster) -> None:
-    """:raises NotInTime: unless both come to have the same users, with every change that was answered."""
+    """Waits until both regions have the same users, including every acknowledged change.
+
+    :raises NotInTime: if they do not converge.
+    """
     callers = [Caller(cluster, "iam") for cluster in (one, other)]
 
     def agree() -> bool:
         here, there = ({user["UserName"] for user in iam.insist("list_users", MaxItems=1000)["Users"]} for iam in callers)
         return here == there and all((name in here) == is_there for name, is_there in one.users.items())
 
-    wait_for(agree, PATIENCE_SECONDS, "both regions to have the users that the home has answered for")
+    wait_for(agree, RETRY_SECONDS, "both regions to have the users that the home has answered for")

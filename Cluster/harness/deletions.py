@@ -1,20 +1,20 @@
-"""Deletions that are scheduled before the faults begin. Their day is a week away, so at the end all of it must still be there."""
+"""Deletions scheduled before the faults begin. They are due in a week, so the resources must still exist at the end."""
 from __future__ import annotations
 
 import uuid
 from typing import Any
 
-from .accounts import PATIENCE_SECONDS, Caller
+from .accounts import RETRY_SECONDS, Caller
 from .clients import Answer
 from .cluster import Cluster
 from .system import NotInTime, wait_for
 
 WINDOW_DAYS = 7
-GONE = ("ResourceNotFoundException", "NotFoundException")
+NOT_FOUND_CODES = ("ResourceNotFoundException", "NotFoundException")
 
 
 class ScheduledDeletions:
-    """A secret and a KMS key of a healthy cluster."""
+    """Schedules the deletion of one secret and one KMS key. The cluster must be healthy."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._secrets, self._keys = Caller(cluster), Caller(cluster, "kms")
@@ -25,21 +25,24 @@ class ScheduledDeletions:
         self._keys.insist("schedule_key_deletion", KeyId=self._key, PendingWindowInDays=WINDOW_DAYS)
 
     def check(self) -> list[str]:
-        """What was destroyed early. For a cluster that is healthy again."""
+        """Returns a finding for each resource that was destroyed early. The cluster must be healthy again."""
         try:
             found = {
-                "a secret": is_there(self._secrets, "describe_secret", SecretId=self._name),
-                "a KMS key": is_there(self._keys, "describe_key", KeyId=self._key),
+                "a secret": resource_exists(self._secrets, "describe_secret", SecretId=self._name),
+                "a KMS key": resource_exists(self._keys, "describe_key", KeyId=self._key),
             }
-        except NotInTime as late:
-            return [str(late)]
+        except NotInTime as timeout:
+            return [str(timeout)]
         return [f"{what} was destroyed {WINDOW_DAYS} days before its deletion date" for what, exists in found.items() if not exists]
 
 
-def is_there(caller: Caller, operation: str, **parameters: Any) -> bool:
-    """:raises NotInTime: when no node says either."""
+def resource_exists(caller: Caller, operation: str, **parameters: Any) -> bool:
+    """Whether the resource exists.
+
+    :raises NotInTime: if no node gives a definite answer.
+    """
     def answers() -> list[Answer]:
         answer = caller.call(operation, **parameters)
-        return [answer] if answer.kind == "ok" or answer.code in GONE else []
+        return [answer] if answer.kind == "ok" or answer.code in NOT_FOUND_CODES else []
 
-    return wait_for(answers, PATIENCE_SECONDS, f"an answer to {operation} about a scheduled deletion")[0].kind == "ok"
+    return wait_for(answers, RETRY_SECONDS, f"an answer to {operation} about a scheduled deletion")[0].kind == "ok"

@@ -58,7 +58,7 @@ class NodeGroup(ABC, Generic[N]):
         return member.id if member else None
 
     def is_healthy(self) -> bool:
-        """Whether the cluster calls itself healthy, and has one voter for each node and no other member."""
+        """Whether the cluster reports itself healthy, and has one voter for each node and no other member."""
         status = self.status()
         return status is not None and status.health == "healthy" and [member.voter for member in status.members] == [True] * len(self.all_nodes())
 

@@ -1,4 +1,4 @@
-"""The parameters that clients work on."""
+"""The Parameter Store workload of the chaos clients."""
 from __future__ import annotations
 
 from typing import Any
@@ -12,16 +12,16 @@ def number_in(parameter: dict[str, Any]) -> int:
 
 
 class Parameter(Object):
-    """One parameter, for which writers race. Its versions must count up without gaps."""
+    """A parameter that writers race to update. Its version numbers must increase without gaps."""
 
     model = "parameter"
-    # Below the hundred versions that are kept.
+    # Stays below the 100 versions that a parameter retains.
     writes_max = 80
     weights = {"get": 45, "put": 45, "create": 10, "delete": 0}
 
     def __init__(self, key: str) -> None:
         super().__init__("/" + key)
-        # The values of the writes that may have taken effect, each with its version if that was told.
+        # Maps the value of each write that may have taken effect to its version, or to None if no version was returned.
         self._writes: dict[int, int | None] = {}
 
     @property
@@ -68,13 +68,13 @@ class Parameter(Object):
             client.finding(self.key, "GetParameterHistory", answer, "the versions have a gap, or a write has made two")
         if any(self._writes.get(value, 0) not in (None, place) for place, value in enumerate(values, start=1)):
             client.finding(self.key, "GetParameterHistory", answer, "a value has another version than its writer was told")
-        # After a deletion, the history does not tell whether a write had taken effect.
+        # If the parameter can be deleted, its history does not show whether a write took effect.
         absent = [] if self.weights["delete"] else [value for value in self._writes if value not in values]
         client.note(self.model, self.key, "settle", {}, answer, {"present": values, "absent": absent})
         return True
 
     def _history(self, client: Client) -> tuple[Answer, list[dict[str, Any]]]:
-        """With the last answer that was needed."""
+        """Returns the last page's answer and the versions from all pages."""
         versions: list[dict[str, Any]] = []
         page: dict[str, Any] = {}
         while True:
@@ -85,7 +85,7 @@ class Parameter(Object):
             page = {"NextToken": answer.response["NextToken"]}
 
 
-class PassingParameter(Parameter):
-    """One that is deleted now and then, and begins again at version 1."""
+class TransientParameter(Parameter):
+    """A parameter that is deleted occasionally and then restarts at version 1."""
 
     weights = {"get": 40, "put": 30, "create": 15, "delete": 15}

@@ -1,4 +1,4 @@
-"""Faults of two paired regions. Each begins at one of them, drawn by lot."""
+"""Faults between two paired regions. Each fault starts at a randomly chosen one of them."""
 from __future__ import annotations
 
 from functools import partial
@@ -17,7 +17,7 @@ class RegionFault(Fault):
 
     @property
     def both(self) -> tuple[Cluster, Cluster]:
-        """This region first."""
+        """Returns this region and its partner, in that order."""
         if self.cluster.partner is None:
             raise HarnessError(f"{self.cluster.region} is not paired")
         return self.cluster, self.cluster.partner

@@ -1,4 +1,4 @@
-"""A secret that is written in one region and read in another, where it is promoted in the middle of its life."""
+"""A workload: a secret that is written in one region and read in another, where it may be promoted midway."""
 from __future__ import annotations
 
 import threading
@@ -7,50 +7,53 @@ from .bench import VALUE_PREFIX, Client, Object, number, token
 
 
 class Side:
-    """The secret in one region. It has one writer at a time, who repeats a write until it is answered: so versions come in the order of
-    their numbers."""
+    """The state of the secret in one region.
+
+    There is one writer at a time, which retries each write until it is acknowledged, so versions are created in numeric
+    order.
+    """
 
     def __init__(self, role: str, region: str) -> None:
         self.role = role
         self.region = region
         self.writing = threading.Lock()
-        # The version whose write was not answered yet.
+        # The version whose write has not been acknowledged yet.
         self.open: int | None = None
         self.last = 0
         self.count = 0
 
 
 class Replica(Object):
-    """What is checked of it is in `replica_check`."""
+    """A replicated secret. `replica_check` verifies its history."""
 
     model = "replica"
-    # In each region. Below the hundred versions that a secret may have, also after a promotion.
+    # The limit per region. It keeps a secret below its maximum of 100 versions, even after a promotion.
     versions_max = 40
-    part_written = 0.4
-    part_promoted = 0.5
-    part_insisted_on = 0.5
+    write_share = 0.4
+    promoted_share = 0.5
+    forced_share = 0.5
 
     _primary: Side
     _replica: Side
 
     def __init__(self, key: str) -> None:
         super().__init__(key)
-        # How many versions the primary has when the replica is promoted.
+        # The primary's version count at which the replica is promoted; None if it is never promoted.
         self._promotion: int | None = None
-        # Whether it may be asked for again, by force, before that.
-        self._is_insisted_on = False
+        # Whether to request replication again, with forced overwrite, before the promotion.
+        self._should_force = False
         self._is_promoted = False
         self._shown = 0
-        # How often the primary's region had been taken over when the secret was made.
+        # The number of takeovers of the primary's region at the time the secret was created.
         self._losses = 0
         self._is_taken_over = False
 
     def set_up(self, client: Client) -> bool:
         here, there = client.rng.sample(client.bench.endpoints.regions(), 2)
         self._primary, self._replica = Side("primary", here), Side("replica", there)
-        if client.rng.random() < self.part_promoted:
+        if client.rng.random() < self.promoted_share:
             self._promotion = client.rng.randrange(self.versions_max // 2)
-            self._is_insisted_on = client.rng.random() < self.part_insisted_on
+            self._should_force = client.rng.random() < self.forced_share
         value = client.bench.new_number()
         answer = client.call(
             "create_secret", self._node(client, self._primary), Name=self.key, SecretString=f"{VALUE_PREFIX}{value}", ClientRequestToken=token(value),
@@ -62,7 +65,7 @@ class Replica(Object):
 
     @property
     def is_retired(self) -> bool:
-        """Not before the replica has shown the last version: how long that takes is measured."""
+        """The secret stays in use until the replica has returned the last version, since that delay is measured."""
         if self._is_taken_over:
             return True
         if self._is_promoted:
@@ -72,7 +75,7 @@ class Replica(Object):
     def step(self, client: Client) -> None:
         self._is_taken_over = client.bench.endpoints.losses(self._primary.region) != self._losses
         side = client.rng.choice((self._primary, self._replica))
-        if client.rng.random() < self.part_written and side.writing.acquire(blocking=False):
+        if client.rng.random() < self.write_share and side.writing.acquire(blocking=False):
             try:
                 self._change(client, side)
             finally:
@@ -85,7 +88,7 @@ class Replica(Object):
             if side.count < self.versions_max:
                 self._write(client, side)
         elif self._promotion is not None and self._primary.count >= self._promotion:
-            if self._is_insisted_on:
+            if self._should_force:
                 self._insist(client)
             else:
                 self._promote(client)
@@ -104,24 +107,30 @@ class Replica(Object):
             side.count += 1
 
     def _insist(self, client: Client) -> None:
-        """What is asked for before a promotion must not reach the promoted secret. Without an answer it may be asked for later, so that the
-        secret is not promoted."""
+        """Requests replication again with forced overwrite. A request made before a promotion must not affect the
+        promoted secret.
+
+        If the outcome is unknown, the request may still run later, so the promotion is cancelled.
+        """
         answer = client.call(
             "replicate_secret_to_regions", self._node(client, self._primary), SecretId=self.key, AddReplicaRegions=[{"Region": self._replica.region}],
             ForceOverwriteReplicaSecret=True)
         client.note(self.model, self.key, "insist", {}, answer, {})
         if answer.kind == "unknown":
             self._promotion = None
-        self._is_insisted_on = answer.kind == "fail"
+        self._should_force = answer.kind == "fail"
 
     def _promote(self, client: Client) -> None:
-        """Again and again until it is answered. It is refused before the replica has arrived, and when it was done though nobody said so."""
+        """Attempts the promotion; later steps retry until it is acknowledged.
+
+        It is refused before the replica has arrived, and also if an earlier, unacknowledged attempt succeeded.
+        """
         answer = client.call("stop_replication_to_replica", self._node(client, self._replica), SecretId=self.key)
         self._is_promoted = answer.kind == "ok" or answer.code == "InvalidParameterException"
         client.note(self.model, self.key, "promote", {}, answer, {}, "ok" if self._is_promoted else "fail" if answer.kind == "refused" else "")
 
     def _read(self, client: Client, node: int) -> bool:
-        """In the replica's region. 0 is shown as long as there is nothing."""
+        """Reads from the replica's region. Records version 0 while the replica does not exist."""
         answer = client.call("get_secret_value", node, SecretId=self.key)
         value = 0
         if answer.kind == "ok":

@@ -1,7 +1,7 @@
-"""What replicas promise, checked in what clients saw.
+"""Checks the guarantees of replicas against the history that clients recorded.
 
-A secret has one writer in each region, who begins a version when the last one is answered. So its versions are as new as their numbers say,
-and those of a promoted secret are newer than all that came from its former primary.
+A secret has one writer per region, which starts a version only after the previous one is acknowledged. Version numbers
+therefore reflect age, and a promoted secret's own versions are newer than all versions from its former primary.
 """
 from __future__ import annotations
 
@@ -14,20 +14,20 @@ from .clients import DECIDED
 from .measures import quantile_of
 
 Line = Mapping[str, Any]
-# Whether it is one of the replica's own; then the version.
+# Orders versions: whether the promoted replica wrote the version itself, then the version number.
 Age = tuple[bool, int]
-# By region: when the other one took over from it, from the begin of the drill to its end.
+# For each region, the start and end times of each drill in which the other region took over from it.
 Losses = Mapping[str, Sequence[tuple[int, int]]]
 
-# How late a replica may be after the last fault.
+# The maximum time for a replica to catch up after the last fault.
 CONVERGENCE_SECONDS = 30
-# One broken promise often breaks it for every reader that comes later.
-TOLD_MAX = 10
+# Limits the violations reported per secret, since one violation often repeats for every later read.
+SHOWN_MAX = 10
 
 
 @dataclass(frozen=True)
 class Arrival:
-    """A version that a replica showed. Monotonic nanoseconds."""
+    """When a version was written, and when it was first read from the replica, in monotonic nanoseconds."""
 
     written: int
     seen: int
@@ -37,8 +37,8 @@ class Arrival:
         return (self.seen - self.written) / 1e9
 
 
-class Secret:
-    """One secret's lines."""
+class SecretHistory:
+    """The history lines of one secret."""
 
     def __init__(self, lines: Iterable[Line], losses: Losses) -> None:
         self.lines = sorted(lines, key=lambda line: int(line["call"]))
@@ -46,8 +46,8 @@ class Secret:
         self.promoted = min((line["return"] for line in self._answered("promote")), default=None)
         made = self.lines[0]
         lost = min((begin for begin, end in losses.get(made.get("args", {}).get("region"), ()) if made["call"] < end), default=None)
-        # From when on it may have been taken over with its whole region. Later writes of its primary may be lost, and a region that rejoins
-        # gets only versions with labels.
+        # The time from which the secret may have been taken over with its whole region. Later writes to its primary may
+        # be lost, and a rejoining region receives only labelled versions.
         self.taken_over = None if lost is None or (self.promoted is not None and self.promoted < lost) else lost
 
     def _of(self, op: str, side: str | None = None) -> list[Line]:
@@ -60,19 +60,19 @@ class Secret:
         return version in self.own, version
 
     def broken(self) -> list[str]:
-        """The promises that were broken, in words."""
-        return [*self._invented(), *self._went_back(), *self._followed_on(), *self._lost(), *self._stayed_behind(), *self._refused()]
+        """Returns a description of each violated guarantee."""
+        return [*self._phantom_reads(), *self._regressions(), *self._late_updates(), *self._lost_writes(), *self._stale_reads(), *self._refusals()]
 
     def _is_before_takeover(self, line: Line) -> bool:
         return self.taken_over is None or line["return"] < self.taken_over
 
-    def _refused(self) -> Iterable[str]:
-        """Only a primary that was taken over may."""
+    def _refusals(self) -> Iterable[str]:
+        """Only a primary that was taken over may refuse writes."""
         for line in (*self._of("put", "primary"), *self._of("put", "replica")):
             if line["outcome"] == "fail" and line.get("code") in DECIDED and (line["args"]["in"] == "replica" or self._is_before_takeover(line)):
                 yield f"refused a write: {line}"
 
-    def _invented(self) -> Iterable[str]:
+    def _phantom_reads(self) -> Iterable[str]:
         begun: dict[int, int] = {0: 0}
         for line in (*self._of("put", "primary"), *self._of("put", "replica")):
             begun.setdefault(line["args"]["value"], line["call"])
@@ -84,8 +84,10 @@ class Secret:
             if version not in had or begun.get(version, line["return"]) >= line["return"]:
                 yield f"showed version {version}, which its primary did not have: {line}"
 
-    def _went_back(self) -> Iterable[str]:
-        """Also behind a write that the replica's own region had answered."""
+    def _regressions(self) -> Iterable[str]:
+        """A read must not return a version older than an earlier read, or than a write that the replica's region
+        acknowledged.
+        """
         known = [(line["return"], self._age(line["result"]["value"])) for line in self._answered("get")]
         known += [(line["return"], self._age(line["args"]["value"])) for line in self._answered("put", "replica")]
         known.sort(reverse=True)
@@ -96,15 +98,16 @@ class Secret:
             if self._age(line["result"]["value"]) < newest:
                 yield f"went back from {'its own ' if newest[0] else ''}version {newest[1]} to {line['result']['value']}: {line}"
 
-    def _followed_on(self) -> Iterable[str]:
+    # A promoted secret must not receive further versions from its former primary.
+    def _late_updates(self) -> Iterable[str]:
         if self.promoted is None:
             return
         shown = {line["result"]["value"] for line in self._answered("get") if line["call"] > self.promoted} - self.own
         if len(shown) > 1:
             yield f"followed its former primary after its promotion: it showed versions {sorted(shown)}"
 
-    def _lost(self) -> Iterable[str]:
-        """Not only the newest version must be there."""
+    def _lost_writes(self) -> Iterable[str]:
+        """Every acknowledged write to a promoted replica must survive; after a takeover, only the newest must."""
         answered = {line["args"]["value"] for line in self._answered("put", "replica")}
         if self.taken_over is not None:
             answered = set(sorted(answered)[-1:])
@@ -112,14 +115,14 @@ class Secret:
             if lost := answered - set(line["result"]["versions"]):
                 yield f"lost versions {sorted(lost)}, whose writes its region had answered"
 
-    def _stayed_behind(self) -> Iterable[str]:
-        """Every node is read when all is over."""
+    def _stale_reads(self) -> Iterable[str]:
+        """Checks the final reads, which go to every node at the end of the run."""
         settled = max((line["return"] for line in self._answered("settle", "replica")), default=None)
-        # Nobody may have said so.
+        # A promotion may have succeeded without being acknowledged.
         is_promoted = any(line["outcome"] != "fail" for line in self._of("promote"))
         if settled is None or is_promoted:
             return
-        # A former primary keeps what never arrived, without a label.
+        # A former primary keeps its undelivered versions, but without labels.
         newest = {max(line["result"]["labelled"]) for side in ("primary", "replica") for line in self._answered("settle", side)}
         if self.taken_over is not None and len(newest) > 1:
             yield f"differs from its former primary after the rejoin: versions {sorted(newest)}"
@@ -129,7 +132,9 @@ class Secret:
                 yield f"never came to version {last}: {line}"
 
     def arrivals(self) -> list[Arrival]:
-        """Of the versions that the primary's region had answered, and that the replica showed, or newer ones, before it was promoted."""
+        """Returns an arrival for each acknowledged primary write that a replica read returned, or superseded, before
+        the promotion.
+        """
         readings = sorted(
             (line["return"], line["result"]["value"]) for line in self._answered("get")
             if line["result"]["value"] not in self.own and (self.promoted is None or line["return"] < self.promoted)
@@ -145,12 +150,13 @@ class Secret:
 
 @dataclass(frozen=True)
 class Lag:
-    """From the answer to a write until the version was read in the other region, in seconds."""
+    """Replication lag: the seconds from a write's acknowledgement until its version was read in the other region."""
 
-    # Of what was written before the last healing, and of what was written when all of that was there.
+    # `under_faults` covers writes made before the last fault was healed; `in_calm` covers writes made after all of
+    # those had arrived.
     under_faults: list[float]
     in_calm: list[float]
-    # From the last healing until then.
+    # The time from healing the last fault until all earlier writes had arrived.
     convergence: float
 
     def __str__(self) -> str:
@@ -166,19 +172,22 @@ def spread(seconds: list[float]) -> str:
 
 
 def lag(arrivals: Sequence[Arrival], healed: int, stopped: int) -> Lag:
-    """`healed`: when the last fault ended. `stopped`: when clients did; what is read later says nothing about what was written last."""
-    there = max([healed, *(one.seen for one in arrivals if one.written <= healed)])
+    """`healed` is when the last fault ended, and `stopped` is when the clients stopped.
+
+    Reads after `stopped` say nothing about the lag of the last writes.
+    """
+    converged = max([healed, *(one.seen for one in arrivals if one.written <= healed)])
     return Lag(
         under_faults=[one.seconds for one in arrivals if one.written <= healed],
-        in_calm=[one.seconds for one in arrivals if there < one.written and one.seen < stopped], convergence=(there - healed) / 1e9)
+        in_calm=[one.seconds for one in arrivals if converged < one.written and one.seen < stopped], convergence=(converged - healed) / 1e9)
 
 
 def check(lines: Iterable[Line], healed: int, stopped: int, losses: Losses | None = None) -> tuple[dict[str, Any], Lag]:
-    """A verdict in the form of `conclave-check --format json`, and how late replicas were."""
+    """Returns a verdict in the format of `conclave-check --format json`, and the replication lag."""
     by_key: defaultdict[str, list[Line]] = defaultdict(list)
     for line in lines:
         by_key[line["key"]].append(line)
-    secrets = {key: Secret(of_key, losses or {}) for key, of_key in by_key.items()}
+    secrets = {key: SecretHistory(of_key, losses or {}) for key, of_key in by_key.items()}
     broken = {key: promises for key, secret in secrets.items() if (promises := secret.broken())}
     seen = lag([arrival for secret in secrets.values() for arrival in secret.arrivals()], healed, stopped)
     if seen.convergence > CONVERGENCE_SECONDS:
@@ -187,5 +196,5 @@ def check(lines: Iterable[Line], healed: int, stopped: int, losses: Losses | Non
         "model": "replica", "operations": sum(map(len, by_key.values())), "linearizable": len(secrets) - len(broken.keys() & secrets.keys()),
         "violated": len(broken), "undecided": 0}
     findings = [
-        {"verdict": "violation", "model": "replica", "key": key, "details": "\n".join(promises[:TOLD_MAX])} for key, promises in broken.items()]
+        {"verdict": "violation", "model": "replica", "key": key, "details": "\n".join(promises[:SHOWN_MAX])} for key, promises in broken.items()]
     return {"exitCode": int(bool(broken)), "models": [model], "findings": findings}, seen

@@ -1,4 +1,6 @@
-"""boto3 sessions that share what botocore reads from its files: to read it takes ten times as long as to make a client."""
+"""Creates boto3 clients that share botocore's data files, since loading those takes ten times as long as creating a
+client.
+"""
 from __future__ import annotations
 
 from typing import Any
@@ -10,7 +12,7 @@ LOADER = botocore.loaders.create_loader()
 
 
 def new_client(service: str, **settings: Any) -> Any:
-    """As `boto3.client` makes it, of a session of its own: sessions are not safe from several threads."""
+    """Like `boto3.client`, but with a new session for each client, since sessions are not thread-safe."""
     session = botocore.session.Session()
     session.register_component("data_loader", LOADER)
     return session.create_client(service, **settings)

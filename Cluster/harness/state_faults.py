@@ -1,4 +1,4 @@
-"""Faults of a node's state file. No command undoes them."""
+"""Faults in a node's state file. No command undoes them."""
 from __future__ import annotations
 
 import struct
@@ -17,7 +17,7 @@ class DamageState(Fault):
 
     name = "damage-state"
     hold = (0, 0)
-    # A second fault could take the sound source away.
+    # A second fault could remove the intact node that the repair copies from.
     is_alone = True
     nodes_min = 3
 
@@ -29,14 +29,14 @@ class DamageState(Fault):
         node, is_killed = self.one()[0], self.rng.random() < 0.5
         if not (node.data / "state" / "data.mdb").exists():
             raise Refused("the node has no state file")
-        # A second damage within a day would keep the node out.
+        # Remove the damage record: a node that is damaged twice within a day stays out of the cluster.
         (node.data / "state-damage").unlink(missing_ok=True)
         self.cluster.damaged.add(node.slot)
         stop, resume = (node.kill, node.start) if is_killed else (node.pause, node.resume)
         stop()
         try:
             file = StateFile(node.data)
-            # A running node would not read the other tables before its daily verification.
+            # A running node would not read the other tables until its daily verification.
             what = file.damage_at_random(self.rng) if is_killed else self._damage_secrets(file)
         except (struct.error, StopIteration) as error:
             raise Refused(f"the state file has nothing to damage: {error!r}") from error

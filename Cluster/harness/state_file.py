@@ -11,14 +11,14 @@ from pathlib import Path
 PAGE_BYTES = 4096
 HEADER_BYTES = 16
 NO_PAGE = 2**64 - 1
-# In a meta page: the root of the list of tables, and the number of the commit.
+# Offsets in a meta page: the root page of the table catalog, and the commit number.
 CATALOG_ROOT, COMMIT = 128, 144
 BRANCH_FLAG, OVERFLOW_FLAG = 1, 1
 
 
 @dataclass(frozen=True)
 class Row:
-    """Offsets count from the start of the file."""
+    """A key-value pair in the file. Offsets are relative to the start of the file."""
 
     key: bytes
     key_offset: int
@@ -31,13 +31,15 @@ class Row:
 
 
 class StateFile:
-    """The last commit at the moment it was read. Changes go to the file itself, also under a running node."""
+    """A view of the last commit at the time the file was read. Changes are written to the file itself, even under a
+    running node.
+    """
 
     def __init__(self, data: Path) -> None:
         self.path = data / "state" / "data.mdb"
         self.content = self.path.read_bytes()
         meta = max((0, PAGE_BYTES), key=lambda start: self._number(start + COMMIT))
-        # Those that hold the nodes of a tree, by the name of the table. The list of tables has the empty name.
+        # The B-tree pages of each table, by table name. The catalog has the empty name.
         self.pages: dict[str, list[int]] = {"": []}
         self.rows: dict[str, list[Row]] = {}
         for entry in self._walk(self._number(meta + CATALOG_ROOT), self.pages[""]):
@@ -79,8 +81,8 @@ class StateFile:
     def flip_key(self, row: Row, bit: int = 0) -> None:
         self.flip(row.key_offset + len(row.key) - 1, bit)
 
-    def spoil_value(self, row: Row) -> None:
-        """More than the one bit that a salvage could put right."""
+    def corrupt_value(self, row: Row) -> None:
+        """Inverts the value's last four bytes, since a salvage could correct a single flipped bit."""
         end = row.value_offset + row.value_bytes
         self.write(end - 4, bytes(byte ^ 0xFF for byte in self.content[end - 4:end]))
 
@@ -88,7 +90,7 @@ class StateFile:
         self.write(page * PAGE_BYTES, bytes(PAGE_BYTES))
 
     def damage_at_random(self, rng: random.Random) -> str:
-        """Flips a bit in a key, a value or the front of a page, or zeroes a page. Returns what it has done."""
+        """Flips a bit in a key, a value or a page header, or zeroes a page. Returns a description of the damage."""
         table = rng.choice(sorted(name for name, pages in self.pages.items() if pages))
         page, kind = rng.choice(self.pages[table]), rng.choice(["key", "value", "header", "zeroes"] if table else ["header", "zeroes"])
         if kind == "zeroes":

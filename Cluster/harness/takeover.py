@@ -1,4 +1,4 @@
-"""The drill of docs/run/regions.md for a lost region, while clients go on in both."""
+"""The drill for a lost region from docs/run/regions.md, run while clients keep working in both regions."""
 from __future__ import annotations
 
 import time
@@ -12,14 +12,14 @@ from .program import Refused
 from .regions import RegionFault
 from .system import wait_for
 
-# A link that was cut may take an answer's timeout to be given up.
+# A cut link may be dropped only after a response timeout.
 STEP_SECONDS = 90
-# Versions of the secret by which the drill is watched.
+# The versions of the probe secret that tracks the drill's progress.
 FIRST, SHARED, LATE, PROMOTED, FENCED = range(1, 6)
 
 
 def operate(cluster: Cluster, *arguments: str) -> Any:
-    """As an operator does: again, if the command is interrupted."""
+    """Runs a `conclave region` command, and retries it if it is interrupted, as an operator would."""
     def attempt() -> Any:
         try:
             return cluster.operate(*arguments)
@@ -65,7 +65,9 @@ class TakeOver(RegionFault):
             STEP_SECONDS, f"{cluster.region} to show version {number} of {self._key}")
 
     def _prepare(self, lost: Cluster, heir: Cluster) -> None:
-        """Two rounds of deliveries: what was written before them has arrived, and must outlive the promotion."""
+        """Waits for two rounds of deliveries. Everything written before them has then arrived, and must survive the
+        promotion.
+        """
         self._callers[lost].insist("create_secret", Name=self._key, AddReplicaRegions=[{"Region": heir.region}], **self._version(FIRST))
         self._wait_for_version(heir, FIRST)
         self._callers[lost].insist("put_secret_value", SecretId=self._key, **self._version(SHARED))
@@ -75,7 +77,7 @@ class TakeOver(RegionFault):
     def _lose(self, lost: Cluster, heir: Cluster, is_killed: bool) -> None:
         lost.network.cut(both_ways(lost.nodes.values(), heir.nodes.values()))
         self._callers[lost].insist("put_secret_value", SecretId=self._key, **self._version(LATE))
-        # A home that is cut off takes this. It must be gone after the rejoin.
+        # A home region that is cut off still accepts this user, which must be gone after the rejoin.
         late = f"late-{self.rng.getrandbits(48):x}"
         Caller(lost, "iam").call("create_user", UserName=late)
         lost.users[late] = False
@@ -83,7 +85,7 @@ class TakeOver(RegionFault):
             node.kill()
 
     def _rejoin(self, lost: Cluster, heir: Cluster) -> None:
-        def has_heard() -> bool:
+        def lists_lost_version() -> bool:
             plan = operate(lost, "rejoin", heir.region)
             return any(row["name"] == self._key and token(LATE) in row["lost_versions"] for row in plan["secrets"])
 
@@ -92,7 +94,7 @@ class TakeOver(RegionFault):
 
         lost.heal()
         lost.wait_until_healthy()
-        wait_for(has_heard, STEP_SECONDS, f"{lost.region} to list what never arrived")
+        wait_for(lists_lost_version, STEP_SECONDS, f"{lost.region} to list what never arrived")
         wait_for(is_refused, STEP_SECONDS, f"{lost.region} to refuse writes")
         self._wait_for_delivery(heir)
         self._wait_for_version(lost, LATE)
@@ -103,7 +105,7 @@ class TakeOver(RegionFault):
 
     @staticmethod
     def _wait_for_delivery(cluster: Cluster) -> None:
-        """Of all that waits now."""
+        """Waits until all changes that are pending now have been delivered."""
         began = time.monotonic()
         wait_for(
             lambda: time.monotonic() - began > operate(cluster, "list")["regions"][0]["lag_seconds"], STEP_SECONDS, f"{cluster.region} to deliver")

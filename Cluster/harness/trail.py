@@ -1,7 +1,8 @@
-"""What must hold of the audit trails after a run: none is damaged, each answer has one record, and so has each version that somebody saw.
+"""Checks the audit trails after a run: none is damaged, each answer has one record, and so does each version that a
+client saw.
 
-An answer is what `Answer` calls `ok` or `refused`. Of a node that is gone, the calls count that it answered
-before its removal was asked for, or more than ten seconds before it was destroyed.
+An answer is a call whose `Answer` is `ok` or `refused`. For a node that is gone, a call counts only if the node
+answered it before its removal was requested, or more than ten seconds before it was destroyed.
 """
 from __future__ import annotations
 
@@ -18,25 +19,28 @@ from .history import lines
 from .program import Refused
 
 SHOWN_MAX = 5
-# A write whose own record was lost gets one 20 seconds later, by a clock that may have been set back.
+# A write whose own record was lost gets a substitute 20 seconds later, by a clock that may have been set back.
 LATE_SECONDS = 60
 
 
-def outlives(call: dict[str, Any], gone: Mapping[int, int]) -> bool:
-    """Whether its record must be found although its node is gone. `gone`: see `Cluster.recorded_until`."""
+def must_outlive(call: dict[str, Any], gone: Mapping[int, int]) -> bool:
+    """Whether the call's record must exist although its node is gone. For `gone`, see `Cluster.recorded_until`."""
     return call["node"] in gone and call["returned"] < gone[call["node"]]
 
 
 def compare(
     calls: Iterable[dict[str, Any]], records: Iterable[dict[str, Any]], members: Collection[int], gone: Mapping[int, int]
 ) -> tuple[list[str], str]:
-    """What must not be, and what was looked for. `calls`: see `Client.call`. A record with an addendum may be a call's second one."""
+    """Returns the findings and a summary of what was checked.
+
+    For `calls`, see `Client.call`. A record with an addendum may be a second record of the same call.
+    """
     answered, sent, seen = set(), set(), set()
     outliving = 0
     for call in calls:
         seen.update(call["saw"])
-        outliving += bool(call["request"] and outlives(call, gone))
-        if call["node"] in members or outlives(call, gone):
+        outliving += bool(call["request"] and must_outlive(call, gone))
+        if call["node"] in members or must_outlive(call, gone):
             answered.add(call["request"])
             sent.add(call["brings"])
     answered.discard(None)
@@ -64,8 +68,11 @@ def compare(
 
 
 def search_last_answers(cluster: Cluster, calls: Iterable[dict[str, Any]]) -> list[str]:
-    """An export has shown all records. A search reads the other way, and must find the last answer of each node that is gone."""
-    outliving = sorted((call for call in calls if call["request"] and outlives(call, cluster.recorded_until)), key=lambda call: call["returned"])
+    """Checks that a search finds the last answer of each node that is gone.
+
+    The export already covers all records, but a search reads the trail in the opposite direction.
+    """
+    outliving = sorted((call for call in calls if call["request"] and must_outlive(call, cluster.recorded_until)), key=lambda call: call["returned"])
     last = {call["node"]: call["request"] for call in outliving}
     return [
         f"audit search does not find {request}, which node {node} answered"
@@ -73,7 +80,7 @@ def search_last_answers(cluster: Cluster, calls: Iterable[dict[str, Any]]) -> li
 
 
 def check(cluster: Cluster, call_files: list[Path]) -> tuple[list[str], str]:
-    """Of a cluster that is healthy again."""
+    """Returns the findings and a summary. The cluster must be healthy again."""
     deadline = time.monotonic() + LATE_SECONDS
     while True:
         try:

@@ -1,6 +1,6 @@
-"""What must hold of watchers: none misses the last change of a secret, goes backwards, or hears of a change after its right was revoked.
+"""Checks that no watcher misses a secret's last change, goes backwards, or sees a change after its access was revoked.
 
-One writer takes each secret through numbered steps, one after the other, so the number of a change is its place in the log.
+A single writer takes each secret through numbered steps in sequence, so step numbers follow the order of the log.
 """
 from __future__ import annotations
 
@@ -8,35 +8,35 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 SHOWN_MAX = 5
-# The step after all others.
+# The step number of a deletion, higher than any other.
 DELETED = 1_000
 
 
 @dataclass
-class Written:
-    """One secret, as its writer knows it. Times are monotonic nanoseconds."""
+class WriteLog:
+    """The writer's record of one secret. Times are in monotonic nanoseconds."""
 
     # When each step was first sent.
     called: dict[int, int] = field(default_factory=dict)
-    # The first step that was sent after the revocation was acknowledged. None without a revocation that is certain to last.
+    # The first step sent after the revocation was acknowledged; None if no revocation is certain to last.
     first_hidden: int | None = None
-    # As the healed cluster has it; None if it was never created.
+    # The last step according to the healed cluster; None if the secret was never created.
     final: int | None = None
 
 
 @dataclass
-class Heard:
-    """All that one watcher was told."""
+class WatchLog:
+    """Everything that one watcher received."""
 
     name: str
     is_revoked: bool = False
-    # Secret and step, in the order of the answers.
+    # Pairs of secret name and step, in the order received.
     changes: list[tuple[str, int]] = field(default_factory=list)
-    # When it was told to read again, other than at its start.
+    # The times of `ReadAgain` responses, excluding the initial one.
     read_again: list[int] = field(default_factory=list)
 
 
-def faults(heard: Heard, secrets: Mapping[str, Written]) -> dict[str, list[str]]:
+def violations(heard: WatchLog, secrets: Mapping[str, WriteLog]) -> dict[str, list[str]]:
     backwards, forbidden = [], []
     last: dict[str, int] = {}
     for name, step in heard.changes:
@@ -46,7 +46,7 @@ def faults(heard: Heard, secrets: Mapping[str, Written]) -> dict[str, list[str]]
         if heard.is_revoked and hidden is not None and step >= hidden:
             forbidden.append(f"{name} step {step}")
         last[name] = step
-    # A client that reads again learns by itself what was written before.
+    # A client that reads again discovers earlier writes by itself.
     since = max(heard.read_again, default=0)
     missed = [
         f"{name} step {secret.final}" for name, secret in secrets.items()
@@ -54,11 +54,11 @@ def faults(heard: Heard, secrets: Mapping[str, Written]) -> dict[str, list[str]]
     return {"missed the last change": missed, "went backwards": backwards, "heard of a change after its right was revoked": forbidden}
 
 
-def compare(watchers: Sequence[Heard], secrets: Mapping[str, Written]) -> tuple[list[str], str]:
-    """What must not be, and what was checked."""
+def compare(watchers: Sequence[WatchLog], secrets: Mapping[str, WriteLog]) -> tuple[list[str], str]:
+    """Returns the findings and a summary of what was checked."""
     findings = [
         f"the watcher '{heard.name}' {what}: {len(cases):,} times, such as {', '.join(cases[:SHOWN_MAX])}"
-        for heard in watchers for what, cases in faults(heard, secrets).items() if cases]
+        for heard in watchers for what, cases in violations(heard, secrets).items() if cases]
     findings += [f"the watcher '{heard.name}' heard of no change, so it shows nothing" for heard in watchers if not heard.changes]
     changes, again = sum(len(heard.changes) for heard in watchers), sum(len(heard.read_again) for heard in watchers)
     revocations = sum(secret.first_hidden is not None for secret in secrets.values())

@@ -1,4 +1,4 @@
-"""Watchers that take their cursor to another node with each call, and the writer of the secrets that they watch."""
+"""Watchers that send each call, with their cursor, to a random node, and the writer of the secrets that they watch."""
 from __future__ import annotations
 
 import itertools
@@ -20,19 +20,19 @@ from botocore.httpsession import URLLib3Session
 from .bench import VALUE_PREFIX, number, token
 from .clients import ANSWER_SECONDS, CONNECT_SECONDS, Answer, Endpoints
 from .system import NotInTime, wait_for
-from .watch_check import DELETED, Heard, Written, compare
+from .watch_check import DELETED, WatchLog, WriteLog, compare
 
 PREFIX = "watched/"
 USER = "watcher"
 WAIT_SECONDS = 1
-# Between two writes, and after a call that failed.
+# The pause between two writes, and after a failed call.
 PAUSE_SECONDS = 0.15
-# How long a healthy cluster may leave a call unanswered.
-PATIENCE_SECONDS = 20
+# The maximum time for a healthy cluster to answer a call.
+TIMEOUT_SECONDS = 20
 
 
 class Stopped(Exception):
-    """The run has ended in the middle of a secret's life."""
+    """The run ended in the middle of a secret's lifecycle."""
 
 
 def policy(effect: str, resource: str, **more: Any) -> str:
@@ -41,10 +41,10 @@ def policy(effect: str, resource: str, **more: Any) -> str:
 
 
 class Watcher:
-    """For one thread."""
+    """A client of WatchSecrets. Not thread-safe."""
 
-    def __init__(self, heard: Heard, clients_file: Path, key: Credentials, rng: random.Random, pause_seconds: float = 0) -> None:
-        """`pause_seconds`: between two calls, so that changes pile up behind the cursor."""
+    def __init__(self, heard: WatchLog, clients_file: Path, key: Credentials, rng: random.Random, pause_seconds: float = 0) -> None:
+        """`pause_seconds` is the delay between calls, which lets changes accumulate after the cursor."""
         self.heard = heard
         self._clients_file = clients_file
         self._key = key
@@ -54,13 +54,13 @@ class Watcher:
         self._session = URLLib3Session(verify=json.loads(clients_file.read_text())["ca_file"], timeout=(CONNECT_SECONDS, ANSWER_SECONDS))
 
     def call(self, wait_seconds: int) -> dict[str, Any] | None:
-        """The answer of any node; None if it gave none."""
-        told = json.loads(self._clients_file.read_text())
+        """Calls a random node. Returns its answer, or None if the call failed."""
+        settings = json.loads(self._clients_file.read_text())
         request = AWSRequest(
-            "POST", self._rng.choice(sorted(told["endpoints"].values())),
+            "POST", self._rng.choice(sorted(settings["endpoints"].values())),
             {"Content-Type": "application/x-amz-json-1.1", "X-Amz-Target": "Conclave.WatchSecrets"},
             json.dumps({"Prefixes": [PREFIX], "WaitSeconds": wait_seconds, **self._cursor}))
-        SigV4Auth(self._key, "conclave", told["region"]).add_auth(request)
+        SigV4Auth(self._key, "conclave", settings["region"]).add_auth(request)
         try:
             response = self._session.send(request.prepare())
             answer: dict[str, Any] = json.loads(response.content)
@@ -84,15 +84,15 @@ class Watcher:
 
 
 class Writer:
-    """Takes one secret after the other through its life. It repeats each call until a node acknowledges it."""
+    """Takes one secret after another through its lifecycle, retrying each call until a node acknowledges it."""
 
     def __init__(self, clients_file: Path, rng: random.Random, stop: threading.Event) -> None:
-        self.secrets: dict[str, Written] = {}
+        self.secrets: dict[str, WriteLog] = {}
         self._manager, self._iam = Endpoints([clients_file], 1), Endpoints([clients_file], 1, "iam")
         self._rng = rng
         self._stop = stop
         # Whether an attempt for this secret has an unknown outcome, and so may still take effect later.
-        self._has_doubt = False
+        self._has_unknown_outcome = False
         self._user = self._ask(self._iam, "create_user", UserName=USER).response["User"]["Arn"]
         key = self._ask(self._iam, "create_access_key", UserName=USER).response["AccessKey"]
         self.user_key = Credentials(key["AccessKeyId"], key["SecretAccessKey"])
@@ -101,39 +101,41 @@ class Writer:
         return service.call(self._rng.choice(service.nodes()), operation, **parameters)
 
     def _ask(self, service: Endpoints, operation: str, **parameters: Any) -> Answer:
-        """Of a healthy cluster."""
+        """Retries until the call succeeds or is refused. The cluster must be healthy."""
         def answers() -> list[Answer]:
             answer = self._call(service, operation, **parameters)
             return [answer] if answer.kind in ("ok", "refused") else []
 
-        return wait_for(answers, PATIENCE_SECONDS, f"an answer to {operation} for the watchers")[0]
+        return wait_for(answers, TIMEOUT_SECONDS, f"an answer to {operation} for the watchers")[0]
 
     def _insist(self, service: Endpoints, operation: str, **parameters: Any) -> None:
-        """Only a deletion may be refused, when an earlier attempt has done it."""
+        """Retries until the call succeeds. A refused deletion counts as success, since an earlier attempt has performed
+        it.
+        """
         while not self._stop.wait(PAUSE_SECONDS):
             answer = self._call(service, operation, **parameters)
             if answer.kind == "ok" or (answer.kind == "refused" and operation == "delete_secret"):
                 return
-            self._has_doubt |= answer.kind == "unknown"
+            self._has_unknown_outcome |= answer.kind == "unknown"
         raise Stopped
 
     def _write(self, name: str, step: int, operation: str, **parameters: Any) -> None:
-        self.secrets.setdefault(name, Written()).called[step] = time.monotonic_ns()
+        self.secrets.setdefault(name, WriteLog()).called[step] = time.monotonic_ns()
         self._insist(self._manager, operation, **parameters)
 
     def _put(self, name: str, step: int) -> None:
         self._write(name, step, "put_secret_value", SecretId=name, SecretString=f"{VALUE_PREFIX}{step}", ClientRequestToken=token(step))
 
     def _allow(self, name: str) -> None:
-        """The user may read this secret, and no other."""
+        """Allows the user to read this secret and no other."""
         document = policy("Allow", f"arn:aws:secretsmanager:*:*:secret:{name}-??????")
         self._insist(self._iam, "put_user_policy", UserName=USER, PolicyName="read", PolicyDocument=document)
 
-    def _live(self, name: str) -> None:
-        self._has_doubt = False
+    def _run_lifecycle(self, name: str) -> None:
+        self._has_unknown_outcome = False
         self._allow(name)
-        # A grant that arrives late would undo a revocation in IAM, but not a Deny.
-        is_grant_settled = not self._has_doubt
+        # A delayed grant would undo a revocation in IAM, but not an explicit Deny.
+        is_grant_settled = not self._has_unknown_outcome
         self._write(name, 1, "create_secret", Name=name, SecretString=f"{VALUE_PREFIX}1", ClientRequestToken=token(1))
         first_hidden = self._rng.randint(2, 4)
         for step in range(2, first_hidden):
@@ -145,17 +147,17 @@ class Writer:
         self.secrets[name].first_hidden = first_hidden
         self._put(name, first_hidden)
         ending = self._rng.choice([None, {"RecoveryWindowInDays": 7}, {"ForceDeleteWithoutRecovery": True}])
-        # A creation that arrives late would bring the name back.
-        if ending and not self._has_doubt:
+        # A delayed CreateSecret would recreate the secret after its deletion.
+        if ending and not self._has_unknown_outcome:
             self._write(name, DELETED, "delete_secret", SecretId=name, **ending)
 
     def run(self) -> None:
         with suppress(Stopped):
             for count in itertools.count(1):
-                self._live(f"{PREFIX}{count}")
+                self._run_lifecycle(f"{PREFIX}{count}")
 
     def settle(self) -> None:
-        """Reads how each secret has ended, when no request is on its way any more."""
+        """Reads the final state of each secret. No request may still be in flight."""
         for name, secret in self.secrets.items():
             answer = self._ask(self._manager, "describe_secret", SecretId=name)
             if answer.kind == "refused":
@@ -166,18 +168,18 @@ class Writer:
                 secret.final = next(number(version) for version, labels in answer.response["VersionIdsToStages"].items() if "AWSCURRENT" in labels)
 
 
-class Watching:
-    """The writer and its watchers, from a healthy cluster to the healed one."""
+class WatchWorkload:
+    """Runs the writer and its watchers, from the healthy cluster before the faults to the healed one after them."""
 
     def __init__(self, clients_file: Path, seed: str, stop: threading.Event, start_thread: Callable[[Callable[[], None]], threading.Thread]) -> None:
-        """`stop` ends the writing."""
-        told = json.loads(clients_file.read_text())
-        root = Credentials(told["access_key_id"], told["secret_access_key"])
+        """Setting `stop` ends the writer."""
+        settings = json.loads(clients_file.read_text())
+        root = Credentials(settings["access_key_id"], settings["secret_access_key"])
         self._writer = Writer(clients_file, random.Random(f"{seed} writer"), stop)
         self._watchers = [
-            Watcher(Heard("prompt"), clients_file, root, random.Random(f"{seed} prompt")),
-            Watcher(Heard("slow"), clients_file, root, random.Random(f"{seed} slow"), pause_seconds=3),
-            Watcher(Heard("revoked", is_revoked=True), clients_file, self._writer.user_key, random.Random(f"{seed} revoked")),
+            Watcher(WatchLog("prompt"), clients_file, root, random.Random(f"{seed} prompt")),
+            Watcher(WatchLog("slow"), clients_file, root, random.Random(f"{seed} slow"), pause_seconds=3),
+            Watcher(WatchLog("revoked", is_revoked=True), clients_file, self._writer.user_key, random.Random(f"{seed} revoked")),
         ]
         self._end = threading.Event()
         self._catch_up()
@@ -185,18 +187,18 @@ class Watching:
 
     def _catch_up(self) -> None:
         for watcher in self._watchers:
-            wait_for(watcher.is_up_to_date, PATIENCE_SECONDS, f"the watcher '{watcher.heard.name}' to be up to date")
+            wait_for(watcher.is_up_to_date, TIMEOUT_SECONDS, f"the watcher '{watcher.heard.name}' to be up to date")
 
     def end(self) -> None:
         self._end.set()
 
     def check(self) -> tuple[list[str], str]:
-        """What must not be, and what was checked. After `end`."""
+        """Returns the findings and a summary of what was checked. Call `end` first."""
         for thread in self._threads:
             thread.join()
         try:
             self._writer.settle()
             self._catch_up()
-        except NotInTime as late:
-            return [f"{late}, though all is healed"], "not checked"
+        except NotInTime as timeout:
+            return [f"{timeout}, though all is healed"], "not checked"
         return compare([watcher.heard for watcher in self._watchers], self._writer.secrets)

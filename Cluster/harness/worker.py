@@ -21,10 +21,10 @@ from .bench import Bench, Client, Object, Pool
 from .clients import Endpoints
 from .history import HistoryWriter, LineWriter
 from .objects import Labels, Name, NameSet, Register
-from .parameters import Parameter, PassingParameter
+from .parameters import Parameter, TransientParameter
 from .replica import Replica
 from .system import write_whole
-from .watchers import Watching
+from .watchers import WatchWorkload
 
 # How long a healthy node may leave a reading unanswered at the end.
 FINAL_ANSWER_SECONDS = 20
@@ -32,7 +32,7 @@ FINAL_ANSWER_SECONDS = 20
 UNANSWERED_MAX = 3
 
 KINDS: tuple[tuple[type[Object], int, int], ...] = ((Register, 4, 45), (NameSet, 1, 20), (Labels, 2, 15), (Name, 3, 20))
-KINDS_OF_PARAMETERS: tuple[tuple[type[Object], int, int], ...] = ((Parameter, 1, 15), (PassingParameter, 1, 10))
+KINDS_OF_PARAMETERS: tuple[tuple[type[Object], int, int], ...] = ((Parameter, 1, 15), (TransientParameter, 1, 10))
 KINDS_OF_REGIONS: tuple[tuple[type[Object], int, int], ...] = ((Replica, 3, 1),)
 
 
@@ -52,7 +52,7 @@ class Worker:
         self._look = threading.Event()
         self._failures: list[str] = []
         self._unanswered = 0
-        self._watching = Watching(clients_files[0], self._seed, self._stop, self._start) if "watchers" in more else None
+        self._watching = WatchWorkload(clients_files[0], self._seed, self._stop, self._start) if "watchers" in more else None
         # What the watchers heard, in words.
         self._heard = ""
 

@@ -1,4 +1,4 @@
-"""The stand-in's parameters: each is the list of its values."""
+"""Parameter Store operations for the fake server. A parameter is stored as the list of its values."""
 from __future__ import annotations
 
 import sqlite3

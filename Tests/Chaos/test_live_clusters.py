@@ -1,4 +1,4 @@
-"""Real clusters under faults, run by ./Cluster/chaos: every promise must hold."""
+"""Runs real clusters under faults with ./Cluster/chaos. Every guarantee must hold."""
 from __future__ import annotations
 
 import os
@@ -36,17 +36,17 @@ def test_the_history_is_linearizable_under_faults(seed: int) -> None:
 
 @LONG
 @pytest.mark.about("replicas")
-def test_two_regions() -> None:
+def test_guarantees_hold_across_two_regions() -> None:
     chaos("--regions", 2, "--seconds", 25)
 
 
 @LONG
 @pytest.mark.about("audit")
-def test_destroyed_nodes() -> None:
+def test_guarantees_hold_when_nodes_are_destroyed() -> None:
     chaos("--seed", 3, "--nemeses", "destroy,kill,partition,full-disk")
 
 
 @LONG
 @pytest.mark.parametrize("release", [(), ("--last",)], ids=["first release", "last release"])
-def test_nodes_of_an_earlier_release(release: tuple[str, ...]) -> None:
+def test_guarantees_hold_with_nodes_of_an_earlier_release(release: tuple[str, ...]) -> None:
     chaos("--previous", previous(*release), "--nemeses", "release,kill,partition,transfer,membership")

@@ -1,4 +1,4 @@
-"""What clients saw of a secret in two regions: a true story passes, and each broken promise is found in it."""
+"""Tests the replica checker: valid two-region histories pass, and each kind of violation is detected."""
 from __future__ import annotations
 
 from typing import Any
@@ -8,31 +8,31 @@ import pytest
 from harness.replica_check import check
 
 SECOND = 10**9
-# The last fault has ended, and clients have stopped.
+# When the last fault ended, and when the clients stopped.
 HEALED, STOPPED = 50 * SECOND, 60 * SECOND
 
 
-class Story:
-    """One line a second, unless `at` says when."""
+class History:
+    """Builds a client history with one line per second, unless `at` gives the time."""
 
     def __init__(self) -> None:
         self.lines: list[dict[str, Any]] = []
 
-    def tell(self, op: str, side: str | None = None, *, at: float | None = None, outcome: str = "ok", **more: Any) -> Story:
+    def tell(self, op: str, side: str | None = None, *, at: float | None = None, outcome: str = "ok", **more: Any) -> History:
         call = int((len(self.lines) if at is None else at) * SECOND)
-        told = {"key": "a", "model": "replica", "op": op, "outcome": outcome, "call": call, "return": call + SECOND // 10, "node": 1}
+        line = {"key": "a", "model": "replica", "op": op, "outcome": outcome, "call": call, "return": call + SECOND // 10, "node": 1}
         value = more.pop("value", None)
         args = {name: known for name, known in (("in", side), ("value", value if op == "put" else None)) if known is not None}
-        self.lines.append({**told, **({"args": args} if args else {}), "result": {"value": value} if op == "get" else more})
+        self.lines.append({**line, **({"args": args} if args else {}), "result": {"value": value} if op == "get" else more})
         return self
 
-    def write(self, value: int, side: str = "primary", **more: Any) -> Story:
+    def write(self, value: int, side: str = "primary", **more: Any) -> History:
         return self.tell("put", side, value=value, **more)
 
-    def read(self, value: int, **more: Any) -> Story:
+    def read(self, value: int, **more: Any) -> History:
         return self.tell("get", value=value, **more)
 
-    def end(self, primary: list[int], replica: list[int], shown: int) -> Story:
+    def end(self, primary: list[int], replica: list[int], shown: int) -> History:
         self.tell("settle", "primary", at=70, versions=primary, labelled=primary[-2:])
         self.tell("settle", "replica", at=71, versions=replica, labelled=replica[-2:])
         return self.read(shown, at=72)
@@ -43,69 +43,69 @@ class Story:
         return "\n".join(finding["details"] for finding in verdict["findings"])
 
 
-def followed() -> Story:
-    return Story().read(0).write(1).read(0).read(1).write(2).write(3).read(1).read(3)
+def replicated() -> History:
+    return History().read(0).write(1).read(0).read(1).write(2).write(3).read(1).read(3)
 
 
-def promoted() -> Story:
-    """The primary goes on to write, and so does the promoted secret."""
-    return followed().tell("promote").write(4).read(3).write(5, "replica").write(6).read(5).write(7, "replica")
+def promoted() -> History:
+    """Returns a history in which both the former primary and the promoted secret keep writing."""
+    return replicated().tell("promote").write(4).read(3).write(5, "replica").write(6).read(5).write(7, "replica")
 
 
-def test_a_replica_that_follows_keeps_every_promise() -> None:
-    assert followed().end([1, 2, 3], [1, 3], 3).broken() == ""
+def test_replica_that_follows_its_primary_passes() -> None:
+    assert replicated().end([1, 2, 3], [1, 3], 3).broken() == ""
 
 
-def test_a_promoted_secret_that_goes_its_own_way_keeps_every_promise() -> None:
+def test_promoted_secret_may_diverge_from_its_former_primary() -> None:
     assert promoted().end([1, 2, 3, 4, 6], [1, 3, 5, 7], 7).broken() == ""
 
 
-def test_a_write_without_an_answer_may_be_seen_or_not() -> None:
-    story = followed().write(4, outcome="unknown")
+def test_unacknowledged_write_may_or_may_not_be_visible() -> None:
+    story = replicated().write(4, outcome="unknown")
     assert story.read(4).end([1, 2, 3, 4], [3, 4], 4).broken() == ""
-    assert followed().write(4, outcome="unknown").end([1, 2, 3], [1, 3], 3).broken() == ""
+    assert replicated().write(4, outcome="unknown").end([1, 2, 3], [1, 3], 3).broken() == ""
 
 
-def test_a_promotion_without_an_answer_may_have_been_done() -> None:
-    story = followed().tell("promote", outcome="unknown").write(4)
+def test_unacknowledged_promotion_may_have_taken_effect() -> None:
+    story = replicated().tell("promote", outcome="unknown").write(4)
     assert story.end([1, 2, 3, 4], [1, 3], 3).broken() == ""
 
 
 @pytest.mark.parametrize(
     ("story", "shown"),
     [
-        (followed().read(9).end([1, 2, 3], [1, 3], 9), "showed version 9, which its primary did not have"),
-        (followed().read(4).write(4).end([1, 2, 3, 4], [1, 3, 4], 4), "showed version 4, which its primary did not have"),
-        (followed().write(4, outcome="unknown").read(4).end([1, 2, 3], [1, 3], 4), "showed version 4, which its primary did not have"),
-        (followed().read(2).end([1, 2, 3], [1, 3], 3), "went back from version 3 to 2"),
-        (followed().read(0).end([1, 2, 3], [1, 3], 3), "went back from version 3 to 0"),
-        (followed().write(4).end([1, 2, 3, 4], [1, 3], 3), "never came to version 4"),
+        (replicated().read(9).end([1, 2, 3], [1, 3], 9), "showed version 9, which its primary did not have"),
+        (replicated().read(4).write(4).end([1, 2, 3, 4], [1, 3, 4], 4), "showed version 4, which its primary did not have"),
+        (replicated().write(4, outcome="unknown").read(4).end([1, 2, 3], [1, 3], 4), "showed version 4, which its primary did not have"),
+        (replicated().read(2).end([1, 2, 3], [1, 3], 3), "went back from version 3 to 2"),
+        (replicated().read(0).end([1, 2, 3], [1, 3], 3), "went back from version 3 to 0"),
+        (replicated().write(4).end([1, 2, 3, 4], [1, 3], 3), "never came to version 4"),
         (promoted().read(5).end([1, 2, 3, 4, 6], [1, 3, 5, 7], 7), "went back from its own version 7 to 5"),
         (promoted().end([1, 2, 3, 4, 6], [1, 3, 5, 7], 6), "went back from its own version 7 to 6"),
         (promoted().end([1, 2, 3, 4, 6], [1, 3, 7], 7), "lost versions [5], whose writes its region had answered"),
-        (followed().tell("promote").read(3).write(4).read(4).end([1, 2, 3, 4], [1, 3, 4], 4), "followed its former primary after its promotion"),
+        (replicated().tell("promote").read(3).write(4).read(4).end([1, 2, 3, 4], [1, 3, 4], 4), "followed its former primary after its promotion"),
     ])
-def test_a_broken_promise_is_found(story: Story, shown: str) -> None:
+def test_each_violation_is_detected(story: History, shown: str) -> None:
     assert shown in story.broken()
 
 
-def test_it_is_told_how_late_a_replica_was() -> None:
-    story = Story().write(1, at=10).read(1, at=12).write(2, at=49).write(3, at=51).read(3, at=53).write(4, at=54).read(4, at=55)
+def test_replication_lag_is_reported() -> None:
+    story = History().write(1, at=10).read(1, at=12).write(2, at=49).write(3, at=51).read(3, at=53).write(4, at=54).read(4, at=55)
     _, lag = check(story.end([1, 2, 3, 4], [4], 4).lines, HEALED, STOPPED)
     assert (lag.under_faults, lag.in_calm) == ([2, 4], [1])
     assert lag.convergence == pytest.approx(3.1)
 
 
-def test_a_replica_that_is_late_long_after_the_last_fault_breaks_a_promise() -> None:
-    story = Story().write(1, at=49).read(0, at=55).read(1, at=90)
+def test_slow_convergence_after_the_last_fault_is_a_violation() -> None:
+    story = History().write(1, at=49).read(0, at=55).read(1, at=90)
     assert "came late" in story.broken()
 
 
 @pytest.mark.parametrize(
     ("lost_at", "primary", "shown"),
     [(1.5, [1], ""), (1.5, [1, 2], "differs from its former primary"), (2.5, [1], "never came to version 2"), (9, [1], "refused a write")])
-def test_a_region_that_is_taken_over_loses_only_late_writes(lost_at: float, primary: list[int], shown: str) -> None:
-    story = Story().write(1).read(1).write(2).write(3, outcome="fail").end(primary, [1], 1)
+def test_takeover_may_lose_only_writes_made_after_it_began(lost_at: float, primary: list[int], shown: str) -> None:
+    story = History().write(1).read(1).write(2).write(3, outcome="fail").end(primary, [1], 1)
     story.lines[0]["args"]["region"] = "here"
     story.lines[3]["code"] = "InvalidParameterException"
     verdict, _ = check(story.lines, HEALED, STOPPED, {"here": [(int(lost_at * SECOND), 10 * SECOND)]})

@@ -1,4 +1,4 @@
-"""The check of the audit trails passes what is on record, and names what is not."""
+"""Tests the audit trail checker: complete trails pass, and missing or duplicate records are reported."""
 from __future__ import annotations
 
 from typing import Any
@@ -24,7 +24,7 @@ def record(request: str, token: str = "", **more: Any) -> dict[str, Any]:
 WRITE, READ, LATE = record("write", "answered"), record("read"), record("late", "cut short", addendum={})
 
 
-def test_trails_that_have_everything_pass() -> None:
+def test_complete_trails_pass() -> None:
     findings, summary = compare(CALLS, [WRITE, READ, LATE, record("write", "answered", addendum={})], MEMBERS, {})
     assert (findings, summary) == ([], "2 answers (1 with an addendum, 0 of nodes that are gone) and 2 versions looked for")
 
@@ -39,15 +39,15 @@ def test_trails_that_have_everything_pass() -> None:
         ([WRITE, READ], "versions without a record of their write: 1, such as cut short"),
         ([WRITE, READ, record("late", "cut short", errorCode="Refused")], "versions without a record of their write: 1, such as cut short"),
     ])
-def test_what_is_missing_is_named(records: list[dict[str, Any]], finding: str) -> None:
+def test_missing_and_duplicate_records_are_reported(records: list[dict[str, Any]], finding: str) -> None:
     assert compare(CALLS, records, MEMBERS, {})[0] == [finding]
 
 
-def test_a_run_without_answers_does_not_pass() -> None:
+def test_run_without_answers_fails() -> None:
     assert compare(CALLS, [], {4}, {})[0] == ["no member has answered a call, so the trails show nothing"]
 
 
-def test_an_answer_of_a_node_that_is_gone_counts_if_there_was_time_to_copy_it() -> None:
+def test_answer_of_a_removed_node_needs_a_record_if_there_was_time_to_copy_it() -> None:
     assert compare(CALLS, [WRITE, READ, LATE], MEMBERS, {3: 100})[0] == []
     assert compare(CALLS, [WRITE, READ, LATE], MEMBERS, {3: 101})[0] == [
         "answers without a record: 1, such as gone", "versions without a record of their write: 1, such as of a removed node"]

@@ -1,4 +1,4 @@
-"""A node that saves its snapshots in S3, through a gate at which a test decides what the store answers."""
+"""A node that saves its snapshots to S3 through a proxy, at which a test controls the store's responses."""
 from __future__ import annotations
 
 import json
@@ -9,27 +9,27 @@ from typing import Any
 from support.findings import WATCHED
 from support.node import Node, new_value
 from support.operator import conclave
-from support.s3 import Gate, Reply, Request, Store, Weather, error
+from support.s3 import Reply, Request, Responder, S3Proxy, Store, error
 from support.waiting import wait_for
 from test_backups import schedule
 
-# S3 signs such characters otherwise than other services do.
+# S3 signs these characters differently from other services.
 PREFIX = "env=prod/a b+ü&"
 KEPT = 2
 
 
 def snapshot(*arguments: object, **environment: str) -> Any:
-    """What `conclave operator snapshot` prints."""
+    """Runs `conclave operator snapshot` and returns its JSON output."""
     done = conclave("operator", "snapshot", *arguments, "--format", "json", **environment)
     assert done.returncode == 0, done.stderr
     return json.loads(done.stdout)
 
 
 class Saver:
-    """A node whose snapshots take two parts. It saves only when a test says so."""
+    """A node whose snapshots need a two-part upload. It saves only when a test tells it to."""
 
     def __init__(self, store: Store, folder: Path) -> None:
-        self.store, self.gate, self.bucket = store, Gate(store), store.new_bucket()
+        self.store, self.gate, self.bucket = store, S3Proxy(store), store.new_bucket()
         self.url, self.value = f"s3://{self.bucket}/{PREFIX}", new_value()
         self.node = Node(folder, options=[*WATCHED, "--snapshot-url", f"{self.url}/", *self.gate.flags])
 
@@ -41,8 +41,8 @@ class Saver:
             client.create_secret(Name=f"large/{number}", SecretBinary=os.urandom(65_536))
         self.save()
 
-    def fail(self, weather: Weather) -> str:
-        """Saves until that fails, and says why. The schedule then rests."""
+    def fail(self, weather: Responder) -> str:
+        """Schedules saves until one fails, and returns the failure. The schedule then backs off."""
         self.gate.weather = weather
         schedule(self.node, "--every", "1s", "--keep", KEPT)
         return str(wait_for(lambda: schedule(self.node).get("save_failure"), 90, "a failure", every=0.1))
@@ -52,8 +52,8 @@ class Saver:
         self.store.write_credentials(self.store.secret)
         schedule(self.node, "--every", "1d")
 
-    def save(self, weather: Weather = Request.forward) -> str:
-        """Exactly one snapshot: the store refuses the next. Gives its name."""
+    def save(self, weather: Responder = Request.forward) -> str:
+        """Saves exactly one snapshot, by making the store refuse the next one. Returns the snapshot's name."""
         before, keys = self.names(), set()
 
         def once(request: Request) -> Reply | None:
@@ -69,7 +69,7 @@ class Saver:
         return new
 
     def names(self) -> list[str]:
-        """Of its snapshots in the store, oldest first."""
+        """Returns the names of the node's snapshots in the store, oldest first."""
         return [key.removeprefix(f"{PREFIX}/") for key in self.store.keys(self.bucket, f"{PREFIX}/conclave-") if key.endswith("Z.snapshot")]
 
     def listed(self) -> list[str]:

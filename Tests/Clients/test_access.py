@@ -1,4 +1,4 @@
-"""What users may do with secrets: rights by policies of their own, of groups and of secrets, as boto3 meets them."""
+"""Tests access to secrets through boto3, as granted by user, group and resource policies."""
 from __future__ import annotations
 
 import json
@@ -27,7 +27,7 @@ def document(*statements: dict) -> str:
     return json.dumps({"Version": "2012-10-17", "Statement": statements})
 
 
-def denied(user: str, action: str, resource: str | None, reason: str = "") -> str:
+def denial(user: str, action: str, resource: str | None, reason: str = "") -> str:
     on = f" on resource: {resource}" if resource else ""
     why = reason or f"because no identity-based policy allows the secretsmanager:{action} action"
     return f"User: arn:aws:iam::{ACCOUNT}:user/{user} is not authorized to perform: secretsmanager:{action}{on} {why}"
@@ -40,7 +40,9 @@ def iam(node: Node) -> Any:
 
 @pytest.fixture
 def login(node: Node, iam: Any) -> Callable[..., Any]:
-    """Makes a user, with a policy if there are statements, and gives its client."""
+    """Returns a function that creates a user, with an inline policy if statements are given, and returns the user's
+    client.
+    """
 
     def make(name: str, *statements: dict, **more: Any) -> Any:
         iam.create_user(UserName=name, **more)
@@ -57,37 +59,37 @@ def user() -> str:
     return new_name("access-")
 
 
-def test_a_user_may_do_what_its_policy_names_and_nothing_else(sm, secret, name, value, login, user):
+def test_user_may_do_only_what_its_policy_allows(sm, secret, name, value, login, user):
     client = login(user, statement(["GetSecretValue", "DescribeSecret"], f"{ANY_SECRET}{name}-??????"))
     other = new_name()
     sm.create_secret(Name=other, SecretString=value)
     for identifier in (name, secret["ARN"], secret["ARN"][:-7]):
         assert client.get_secret_value(SecretId=identifier)["SecretString"] == value
     assert client.describe_secret(SecretId=name)["ARN"] == secret["ARN"]
-    with refusal("AccessDeniedException", denied(user, "GetSecretValue", other)):
+    with refusal("AccessDeniedException", denial(user, "GetSecretValue", other)):
         client.get_secret_value(SecretId=other)
-    with refusal("AccessDeniedException", denied(user, "PutSecretValue", secret["ARN"])):
+    with refusal("AccessDeniedException", denial(user, "PutSecretValue", secret["ARN"])):
         client.put_secret_value(SecretId=secret["ARN"], SecretString="mine")
-    with refusal("AccessDeniedException", denied(user, "ListSecrets", None)):
+    with refusal("AccessDeniedException", denial(user, "ListSecrets", None)):
         client.list_secrets()
-    with refusal("AccessDeniedException", denied(user, "CreateSecret", "anything")):
+    with refusal("AccessDeniedException", denial(user, "CreateSecret", "anything")):
         client.create_secret(Name="anything", SecretString=value)
 
 
-def test_a_secret_that_may_not_be_read_looks_like_none(secret, name, login, user):
+def test_denial_does_not_reveal_whether_a_secret_exists(secret, name, login, user):
     client = login(user, statement("*"), statement("*", f"{ANY_SECRET}clients/*", "Deny"))
     for identifier in (name, new_name()):
         why = "with an explicit deny in an identity-based policy"
-        with refusal("AccessDeniedException", denied(user, "DescribeSecret", identifier, why)):
+        with refusal("AccessDeniedException", denial(user, "DescribeSecret", identifier, why)):
             client.describe_secret(SecretId=identifier)
     with refusal("ResourceNotFoundException", NOT_FOUND):
         client.describe_secret(SecretId=new_name("other/"))
 
 
-def test_a_right_ends_at_once_and_begins_at_once(secret, name, value, iam, login, user):
+def test_policy_changes_take_effect_immediately(secret, name, value, iam, login, user):
     client = login(user)
     for _ in range(5):
-        with refusal("AccessDeniedException", denied(user, "GetSecretValue", name)):
+        with refusal("AccessDeniedException", denial(user, "GetSecretValue", name)):
             client.get_secret_value(SecretId=name)
         iam.put_user_policy(UserName=user, PolicyName="own", PolicyDocument=document(statement("GetSecretValue")))
         for _ in range(3):
@@ -95,7 +97,7 @@ def test_a_right_ends_at_once_and_begins_at_once(secret, name, value, iam, login
         iam.delete_user_policy(UserName=user, PolicyName="own")
 
 
-def test_groups_and_boundaries(secret, name, value, iam, login, user):
+def test_permissions_boundary_limits_group_policies(secret, name, value, iam, login, user):
     boundary = iam.create_policy(PolicyName=f"{user}-boundary", PolicyDocument=document(statement("Get*")))["Policy"]["Arn"]
     client = login(user, PermissionsBoundary=boundary)
     iam.create_group(GroupName=user)
@@ -103,56 +105,56 @@ def test_groups_and_boundaries(secret, name, value, iam, login, user):
     iam.add_user_to_group(GroupName=user, UserName=user)
     assert client.get_secret_value(SecretId=name)["SecretString"] == value
     why = "because no permissions boundary allows the secretsmanager:DeleteSecret action"
-    with refusal("AccessDeniedException", denied(user, "DeleteSecret", name, why)):
+    with refusal("AccessDeniedException", denial(user, "DeleteSecret", name, why)):
         client.delete_secret(SecretId=name)
 
 
-def test_teams_keep_to_their_tags(sm, value, login, user):
-    """The usual policy of teams: whoever makes a secret tags it, and uses what has the tag."""
+def test_tag_conditions_restrict_teams_to_their_own_secrets(sm, value, login, user):
+    """A typical team policy: users must tag new secrets with their team, and may use only secrets with that tag."""
     team = {"StringEquals": {"aws:ResourceTag/Team": "${aws:PrincipalTag/Team}"}}
     client = login(user, statement("*", Condition=team), Tags=[{"Key": "Team", "Value": "red"}])
     ours, theirs = new_name(), new_name()
     client.create_secret(Name=ours, SecretString=value, Tags=[{"Key": "Team", "Value": "red"}])
     sm.create_secret(Name=theirs, SecretString=value, Tags=[{"Key": "Team", "Value": "blue"}])
     assert client.get_secret_value(SecretId=ours)["SecretString"] == value
-    with refusal("AccessDeniedException", denied(user, "GetSecretValue", theirs)):
+    with refusal("AccessDeniedException", denial(user, "GetSecretValue", theirs)):
         client.get_secret_value(SecretId=theirs)
     for tags in ({}, {"Tags": [{"Key": "Team", "Value": "blue"}]}):
         with refusal("AccessDeniedException"):
             client.create_secret(Name=new_name(), SecretString=value, **tags)
     sm.tag_resource(SecretId=ours, Tags=[{"Key": "Team", "Value": "blue"}])
-    with refusal("AccessDeniedException", denied(user, "GetSecretValue", ours)):
+    with refusal("AccessDeniedException", denial(user, "GetSecretValue", ours)):
         client.get_secret_value(SecretId=ours)
 
 
-def test_conditions_on_what_is_asked(secret, name, login, user):
+def test_conditions_apply_to_request_parameters(secret, name, login, user):
     short = {"NumericLessThan": {"secretsmanager:RecoveryWindowInDays": "30"}}
     client = login(user, statement("*"), statement("DeleteSecret", effect="Deny", Condition=short))
     why = "with an explicit deny in an identity-based policy"
-    with refusal("AccessDeniedException", denied(user, "DeleteSecret", name, why)):
+    with refusal("AccessDeniedException", denial(user, "DeleteSecret", name, why)):
         client.delete_secret(SecretId=name, RecoveryWindowInDays=7)
     client.delete_secret(SecretId=name, RecoveryWindowInDays=30)
     client.restore_secret(SecretId=name)
     client.delete_secret(SecretId=name)
 
 
-def test_a_batch_tells_which_secrets_are_refused(sm, secret, name, value, login, user):
+def test_batch_get_reports_denied_secrets(sm, secret, name, value, login, user):
     client = login(user, statement("BatchGetSecretValue"), statement("GetSecretValue", secret["ARN"]))
     other = new_name()
     sm.create_secret(Name=other, SecretString=value)
     answer = client.batch_get_secret_value(SecretIdList=[name, other])
     assert [found["Name"] for found in answer["SecretValues"]] == [name]
     assert answer["Errors"] == [
-        {"SecretId": other, "ErrorCode": "AccessDeniedException", "Message": denied(user, "GetSecretValue", other)}
+        {"SecretId": other, "ErrorCode": "AccessDeniedException", "Message": denial(user, "GetSecretValue", other)}
     ]
-    with refusal("AccessDeniedException", denied(user, "ListSecrets", None)):
+    with refusal("AccessDeniedException", denial(user, "ListSecrets", None)):
         client.batch_get_secret_value(Filters=[{"Key": "name", "Values": [name]}])
 
 
-# ---------------------------------------------------------------- policies of secrets
+# ---------------------------------------------------------------- resource policies
 
 
-def test_a_grant_to_a_user_ends_with_the_user(sm, secret, name, value, iam, login, user):
+def test_resource_policy_grant_does_not_pass_to_a_recreated_user(sm, secret, name, value, iam, login, user):
     arn = f"arn:aws:iam::{ACCOUNT}:user/{user}"
     policy = document(statement("GetSecretValue", Principal={"AWS": arn}))
     with refusal("MalformedPolicyDocumentException", "This resource policy contains an unsupported principal."):
@@ -165,17 +167,17 @@ def test_a_grant_to_a_user_ends_with_the_user(sm, secret, name, value, iam, logi
         iam.delete_access_key(UserName=user, AccessKeyId=key["AccessKeyId"])
     iam.delete_user(UserName=user)
     second = login(user)
-    with refusal("AccessDeniedException", denied(user, "GetSecretValue", name)):
+    with refusal("AccessDeniedException", denial(user, "GetSecretValue", name)):
         second.get_secret_value(SecretId=name)
     assert arn not in sm.get_resource_policy(SecretId=name)["ResourcePolicy"]
 
 
-def test_a_denial_stops_everybody_but_the_way_back(sm, secret, name, value, login, user):
+def test_resource_policy_deny_blocks_everyone_until_it_is_deleted(sm, secret, name, value, login, user):
     client = login(user, statement("*"))
     policy = document(statement("GetSecretValue", effect="Deny", Principal="*"))
     client.put_resource_policy(SecretId=name, ResourcePolicy=policy)
     why = "with an explicit deny in a resource-based policy"
-    with refusal("AccessDeniedException", denied(user, "GetSecretValue", name, why)):
+    with refusal("AccessDeniedException", denial(user, "GetSecretValue", name, why)):
         client.get_secret_value(SecretId=name)
     with refusal("AccessDeniedException", containing=[f"arn:aws:iam::{ACCOUNT}:root", why]):
         sm.get_secret_value(SecretId=name)
@@ -183,7 +185,7 @@ def test_a_denial_stops_everybody_but_the_way_back(sm, secret, name, value, logi
     assert client.get_secret_value(SecretId=name)["SecretString"] == sm.get_secret_value(SecretId=name)["SecretString"] == value
 
 
-def test_a_policy_that_locks_its_author_out_does_not_pass(sm, secret, name, login, user):
+def test_lockout_policy_fails_validation(sm, secret, name, login, user):
     client = login(user, statement("*"))
     policy = document(statement("*", effect="Deny", Principal="*"))
     answer = client.validate_resource_policy(SecretId=name, ResourcePolicy=policy)
@@ -191,7 +193,7 @@ def test_a_policy_that_locks_its_author_out_does_not_pass(sm, secret, name, logi
     assert [error["CheckName"] for error in answer["ValidationErrors"]] == ["PolicyLockoutSafetyCheck"]
 
 
-def test_another_account_uses_a_secret_that_lets_it_in(node, sm, value):
+def test_resource_policy_grants_cross_account_access(node, sm, value):
     made = conclave("account", "create", "--data-dir", node.data, "--format", "json")
     assert made.returncode == 0, made.stderr
     account = json.loads(made.stdout)

@@ -1,4 +1,4 @@
-"""`conclave access grant` and `revoke`, judged by what the holder can then do."""
+"""Tests `conclave access grant` and `revoke` by checking what the grantee can do afterwards."""
 from __future__ import annotations
 
 import json
@@ -19,8 +19,8 @@ pytestmark = pytest.mark.about("explain", "iam")
 DENIED = "AccessDeniedException"
 
 
-class Holder:
-    """A new user, role or group, and a caller who has its rights."""
+class Grantee:
+    """A new user, role or group, with a client that has its permissions."""
 
     def __init__(self, node: Node, kind: str = "user") -> None:
         self.node, self.kind, self.iam = node, kind, node.client(service="iam")
@@ -59,7 +59,7 @@ def create(node: Node, *names: str, **more: Any) -> list[str]:
 
 @pytest.mark.parametrize("kind", ["role", "user", "group"])
 def test_grant_and_revoke_a_folder(node: Node, folder: str, kind: str) -> None:
-    holder, pattern = Holder(node, kind), f"{folder}/*"
+    holder, pattern = Grantee(node, kind), f"{folder}/*"
     inside, outside = [f"{folder}/a", f"{folder}/b/c"], [folder, f"{folder}2/a"]
     create(node, *inside, *outside, KmsKeyId=make_key(node))
     printed = json.loads(holder.run("grant", "--read", pattern, "--print").stdout)
@@ -78,8 +78,8 @@ def test_grant_and_revoke_a_folder(node: Node, folder: str, kind: str) -> None:
     ("db", ["db"]), ("db-*", ["db-admin", "db-backup"]), ("d?", ["db", "dB"]), ("*/key", ["USER/key", "USER2/key"]),
     ("${aws:username}/*", ["USER/key"]),
 ])
-def test_a_pattern_means_names(node: Node, folder: str, pattern: str, matched: list) -> None:
-    holder, key = Holder(node), make_key(node)
+def test_pattern_matches_exactly_the_expected_secret_names(node: Node, folder: str, pattern: str, matched: list) -> None:
+    holder, key = Grantee(node), make_key(node)
     names = {name: f"{folder}/{name.replace('USER', holder.name)}" for name in ("db", "dB", "db-admin", "db-backup", "USER/key", "USER2/key")}
     holder.change("grant", "--write", f"{folder}/{pattern}")
     created = [name for name in names if outcome(holder.sm.create_secret, Name=names[name], SecretString="x", KmsKeyId=key) == "ok"]
@@ -88,7 +88,7 @@ def test_a_pattern_means_names(node: Node, folder: str, pattern: str, matched: l
 
 
 def test_a_writer_cannot_widen_its_access(node: Node, folder: str) -> None:
-    holder, key, name = Holder(node), make_key(node), f"{folder}/db"
+    holder, key, name = Grantee(node), make_key(node), f"{folder}/db"
     holder.change("grant", "--write", f"{folder}/*")
     sm, own = holder.sm, {"SecretId": name}
     made = sm.create_secret(Name=name, SecretString=new_value(), KmsKeyId=key)
@@ -115,8 +115,8 @@ def test_a_writer_cannot_widen_its_access(node: Node, folder: str) -> None:
     assert "AccessDenied" in refusal(holder.run("grant", "--read", "*", **variables))
 
 
-def test_a_grant_opens_keys_only_for_its_secrets(node: Node, folder: str) -> None:
-    holder = Holder(node)
+def test_grant_allows_kms_keys_only_for_its_own_secrets(node: Node, folder: str) -> None:
+    holder = Grantee(node)
     _, other = create(node, f"{folder}/a", f"{folder}/b", KmsKeyId=make_key(node))
     node.client().put_resource_policy(SecretId=other, ResourcePolicy=policy(let(holder.arn, "secretsmanager:GetSecretValue")))
     holder.change("grant", "--read", f"{folder}/a")
@@ -124,8 +124,8 @@ def test_a_grant_opens_keys_only_for_its_secrets(node: Node, folder: str) -> Non
 
 
 @LONG
-def test_grants_add_up_when_run_at_once_and_beyond_the_inline_limit(node: Node, folder: str) -> None:
-    holder, second = Holder(node), Holder(node)
+def test_concurrent_grants_accumulate_beyond_the_inline_policy_limit(node: Node, folder: str) -> None:
+    holder, second = Grantee(node), Grantee(node)
     names = [f"{folder}/{name}" for name in ("a.b", "a_b", "A.b", "c", "d", "e", "f", "g", "h", "i", "j")]
     create(node, *names)
     with ThreadPoolExecutor(len(names)) as pool:
@@ -148,8 +148,8 @@ def test_grants_add_up_when_run_at_once_and_beyond_the_inline_limit(node: Node, 
     assert [name for name in names if not holder.reads(name)] == [shared, single] and second.reads(shared) and len(managed()) == 9
 
 
-def test_revoke_names_what_still_allows_reading(node: Node, folder: str) -> None:
-    holder, pattern = Holder(node, "group"), f"{folder}/*"
+def test_revoke_lists_policies_that_still_allow_reading(node: Node, folder: str) -> None:
+    holder, pattern = Grantee(node, "group"), f"{folder}/*"
     [arn] = create(node, f"{folder}/a")
     by_group = holder.change("grant", "--write", f"{folder}/a")["policy_name"]
     holder.kind = "user"
@@ -167,8 +167,8 @@ def test_revoke_names_what_still_allows_reading(node: Node, folder: str) -> None
     ]
 
 
-def test_revoke_says_what_it_may_not_check(node: Node, folder: str) -> None:
-    holder, administrator = Holder(node), Holder(node)
+def test_revoke_reports_policies_it_is_not_allowed_to_check(node: Node, folder: str) -> None:
+    holder, administrator = Grantee(node), Grantee(node)
     holder.iam.attach_user_policy(UserName=administrator.name, PolicyArn="arn:aws:iam::aws:policy/IAMFullAccess")
     holder.change("grant", "--read", folder)
     key = administrator.key
@@ -177,7 +177,7 @@ def test_revoke_says_what_it_may_not_check(node: Node, folder: str) -> None:
 
 
 def test_bad_input_changes_nothing(node: Node) -> None:
-    holder = Holder(node, "role")
+    holder = Grantee(node, "role")
     for pattern, words in (
         ("", "not a name"), ("a b", "not a name"), ('a","*', "not a name"), ("a\n\x1b[2J", "not a name"), ("a/${aws:userid", "not a name"),
         ("x" * 513, "not a name"), ("prod/", "add '*'"), (node.arn("a-AbCdEf"), "is an ARN"), ("${secretsmanager:SecretId}", "unsupported variable"),

@@ -1,4 +1,4 @@
-"""Replicas in another account of the same region (behaviour section 10)."""
+"""Tests replicas in another account of the same region (behaviour section 10)."""
 from __future__ import annotations
 
 import functools
@@ -28,17 +28,17 @@ def policy(*statements: tuple[str, str], **more: Any) -> str:
         {"Effect": "Allow", "Action": action, "Resource": "*", "Principal": {"AWS": account}, **more} for account, action in statements]})
 
 
-CLOSED, LENT = policy((OTHER, "kms:*")), policy((OTHER, "kms:*"), (ACCOUNT, "kms:Encrypt"))
+OWNER_ONLY, SHARED = policy((OTHER, "kms:*")), policy((OTHER, "kms:*"), (ACCOUNT, "kms:Encrypt"))
 
 
 class Pair:
-    """A primary, and a replica that is not associated yet. Each has a key of its own."""
+    """A primary secret, and a replica that is not associated yet. Each has its own KMS key."""
 
     def __init__(self, node: Node, root: dict) -> None:
         self.node, self.other = node, functools.partial(as_somebody, node, root)
         self.ours, self.theirs = node.client(), self.other()
         self.our_key = node.client(service="kms").create_key()["KeyMetadata"]["Arn"]
-        self.key = self.other("kms").create_key(Policy=LENT)["KeyMetadata"]["Arn"]
+        self.key = self.other("kms").create_key(Policy=SHARED)["KeyMetadata"]["Arn"]
         self.primary = self.ours.create_secret(
             Name=new_name(), SecretString="first", KmsKeyId=self.our_key, Description="d", Tags=[{"Key": "ours", "Value": ""}])["ARN"]
         self.replica = self.new_replica()
@@ -49,15 +49,15 @@ class Pair:
     def associate(self, client: Any = None, **members: Any) -> dict:
         return (client or self.ours).associate_cross_account_replica(**{"SecretId": self.primary, "CrossAccountReplicaARN": self.replica, **members})
 
-    def of_primary(self) -> Any:
+    def replica_rows(self) -> Any:
         return self.ours.describe_secret(SecretId=self.primary).get("CrossAccountReplicas")
 
-    def of_replica(self) -> Any:
+    def primary_link(self) -> Any:
         return self.theirs.describe_secret(SecretId=self.replica).get("CrossAccountPrimary")
 
     def until(self, status: str) -> str:
-        wait_for(lambda: self.of_replica()["ReplicationStatus"] == status, 30, f"the replica to be {status}")
-        return self.of_replica().get("StatusMessage", "")
+        wait_for(lambda: self.primary_link()["ReplicationStatus"] == status, 30, f"the replica to be {status}")
+        return self.primary_link().get("StatusMessage", "")
 
     def put(self, value: str, **members: Any) -> None:
         self.ours.put_secret_value(SecretId=self.primary, SecretString=value, **members)
@@ -93,8 +93,8 @@ def user_without(pair: Pair, iam: Any, action: str, *more: dict) -> Any:
     return as_somebody(pair.node, iam.create_access_key(UserName=name)["AccessKey"])
 
 
-def test_the_life_of_a_replica(pair):
-    assert pair.of_replica() == {"PrimarySecretARN": pair.primary, "ReplicationStatus": "Pending"} and pair.of_primary() is None
+def test_replica_lifecycle_from_association_to_promotion(pair):
+    assert pair.primary_link() == {"PrimarySecretARN": pair.primary, "ReplicationStatus": "Pending"} and pair.replica_rows() is None
     [managed] = pair.theirs.list_resource_policies(SecretId=pair.replica)["ResourcePolicies"]
     assert ACCOUNT in pair.theirs.get_resource_policy(SecretId=pair.replica, **managed)["ResourcePolicy"]
     for _ in range(2):
@@ -105,12 +105,12 @@ def test_the_life_of_a_replica(pair):
     assert (pair.value(), pair.value("AWSPREVIOUS")) == ("second", "first")
     here, there = pair.ours.describe_secret(SecretId=pair.primary), pair.theirs.describe_secret(SecretId=pair.replica)
     assert (there["Description"], there["VersionIdsToStages"], there["Tags"]) == ("d", here["VersionIdsToStages"], [{"Key": "theirs", "Value": ""}])
-    assert [(row["ReplicaSecretARN"], row["ReplicationStatus"]) for row in pair.of_primary()] == [(pair.replica, "InSync")]
+    assert [(row["ReplicaSecretARN"], row["ReplicationStatus"]) for row in pair.replica_rows()] == [(pair.replica, "InSync")]
     with refusal("InvalidRequestException", containing=["DisassociateCrossAccountReplica"]):
         pair.ours.delete_secret(SecretId=pair.primary)
 
     pair.ours.disassociate_cross_account_replica(SecretId=pair.primary, CrossAccountReplicaARN=pair.replica)
-    assert pair.of_replica()["ReplicationStatus"] == "Detached" and pair.of_primary() is None
+    assert pair.primary_link()["ReplicationStatus"] == "Detached" and pair.replica_rows() is None
     pair.put("third")
     pair.ours.delete_secret(SecretId=pair.primary, ForceDeleteWithoutRecovery=True)
     for change, members in (("put_secret_value", {"SecretString": "x"}), ("update_secret", {"Description": "x"}), ("delete_secret", {})):
@@ -118,16 +118,16 @@ def test_the_life_of_a_replica(pair):
             getattr(pair.theirs, change)(SecretId=pair.replica, **members)
     pair.theirs.stop_replication_to_replica(SecretId=pair.replica)
     pair.theirs.put_secret_value(SecretId=pair.replica, SecretString="own")
-    assert (pair.of_replica(), pair.value(), pair.value("AWSPREVIOUS")) == (None, "own", "second")
+    assert (pair.primary_link(), pair.value(), pair.value("AWSPREVIOUS")) == (None, "own", "second")
 
 
-def test_a_replica_that_stops_makes_room_for_another(pair):
+def test_stopping_replication_allows_a_new_replica(pair):
     pair.associate()
     second = pair.new_replica()
     with refusal("LimitExceededException"):
         pair.associate(CrossAccountReplicaARN=second)
     pair.theirs.stop_replication_to_replica(SecretId=pair.replica)
-    assert pair.of_primary() == [{"ReplicaSecretARN": pair.replica, "ReplicationStatus": "Detached"}]
+    assert pair.replica_rows() == [{"ReplicaSecretARN": pair.replica, "ReplicationStatus": "Detached"}]
     with refusal("InvalidRequestException"):
         pair.associate()
     pair.replica = second
@@ -135,7 +135,7 @@ def test_a_replica_that_stops_makes_room_for_another(pair):
     pair.until("InSync")
 
 
-def test_long_values_arrive_though_the_node_is_killed(pair):
+def test_large_values_replicate_after_the_node_is_killed(pair):
     values = {f"L{number}": str(number) * 60_000 for number in range(8)}
     for label, value in values.items():
         pair.put(value, VersionStages=[label])
@@ -146,7 +146,7 @@ def test_long_values_arrive_though_the_node_is_killed(pair):
     assert {label: pair.value(label) for label in values} == values
 
 
-def test_what_a_replica_cannot_be_made_with(pair):
+def test_invalid_replica_parameters_are_rejected(pair):
     primaries = [pair.replica, pair.primary.replace(REGION, "eu-west-1"), "a-name-and-no-arn-at-all"]
     for members in (
         {"SecretString": "x"}, {"SecretBinary": b"x"}, {"Description": "x"}, {"Type": "x"}, {"AddReplicaRegions": [{"Region": "eu-west-1"}]},
@@ -156,29 +156,29 @@ def test_what_a_replica_cannot_be_made_with(pair):
             pair.new_replica(**members)
 
 
-def test_every_right_is_needed(pair):
+def test_each_required_permission_is_enforced(pair):
     for action in ("secretsmanager:GetSecretValue", "secretsmanager:AcceptCrossAccountReplication", "kms:Decrypt", "kms:Encrypt"):
         with refusal("AccessDeniedException", containing=[NO_KMS if action.startswith("kms") else action]):
             pair.associate(user_without(pair, pair.node.client(service="iam"), action))
-    somebody = user_without(pair, pair.other("iam"), "secretsmanager:*ResourcePolicy")
+    restricted = user_without(pair, pair.other("iam"), "secretsmanager:*ResourcePolicy")
     with refusal("AccessDeniedException", containing=["PutResourcePolicy"]):
-        somebody.create_secret(Name=new_name(), KmsKeyId=pair.key, CrossAccountPrimaryARN=pair.primary)
+        restricted.create_secret(Name=new_name(), KmsKeyId=pair.key, CrossAccountPrimaryARN=pair.primary)
     with refusal("AccessDeniedException", containing=["DeleteResourcePolicy"]):
-        somebody.stop_replication_to_replica(SecretId=pair.replica)
+        restricted.stop_replication_to_replica(SecretId=pair.replica)
     pair.ours.put_resource_policy(SecretId=pair.primary, ResourcePolicy=policy((OTHER, "secretsmanager:*")))
     with refusal("InvalidRequestException", containing=["account that owns"]):
         pair.associate(pair.theirs)
-    pair.other("kms").put_key_policy(KeyId=pair.key, Policy=CLOSED)
+    pair.other("kms").put_key_policy(KeyId=pair.key, Policy=OWNER_ONLY)
     with refusal("AccessDeniedException", NO_KMS):
         pair.associate()
     pair.theirs.put_resource_policy(SecretId=pair.replica, ResourcePolicy=policy((ACCOUNT, "secretsmanager:*"), Effect="Deny"))
     with refusal("AccessDeniedException", containing=["explicit deny"]):
         pair.associate()
-    assert pair.of_replica()["ReplicationStatus"] == "Pending" and pair.of_primary() is None
+    assert pair.primary_link()["ReplicationStatus"] == "Pending" and pair.replica_rows() is None
 
 
 @LONG
-def test_a_disabled_key_holds_the_replica_up(pair):
+def test_disabled_key_blocks_replication_until_it_is_enabled(pair):
     pair.associate()
     pair.until("InSync")
     pair.other("kms").disable_key(KeyId=pair.key)
@@ -194,7 +194,7 @@ def test_a_disabled_key_holds_the_replica_up(pair):
     assert pair.value() == "second"
 
 
-def test_a_role_needs_its_rights_for_every_copy(pair):
+def test_replication_role_is_authorized_for_every_copy(pair):
     iam, name = pair.node.client(service="iam"), new_name("role-")
     role = iam.create_role(RoleName=name, AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT}))["Role"]["Arn"]
     iam.put_role_policy(RoleName=name, PolicyName="keys", PolicyDocument=document("kms:*", Resource="*"))
@@ -212,16 +212,16 @@ def test_a_role_needs_its_rights_for_every_copy(pair):
         pair.associate(ReplicationRoleARN=role.replace("role/", "role/other-path/"))
     pair.associate(passing_to("secretsmanager"), ReplicationRoleARN=role)
     pair.until("InSync")
-    assert pair.of_primary()[0]["ReplicationRoleARN"] == role
-    pair.other("kms").put_key_policy(KeyId=pair.key, Policy=CLOSED)
+    assert pair.replica_rows()[0]["ReplicationRoleARN"] == role
+    pair.other("kms").put_key_policy(KeyId=pair.key, Policy=OWNER_ONLY)
     pair.put("second")
     assert "role" in pair.until("Failed") and pair.value() == "first"
-    pair.other("kms").put_key_policy(KeyId=pair.key, Policy=LENT)
+    pair.other("kms").put_key_policy(KeyId=pair.key, Policy=SHARED)
     pair.until("InSync")
     assert pair.value() == "second"
 
 
-def test_each_account_has_it_on_record(pair):
+def test_replication_is_audited_in_both_accounts(pair):
     def events(trail: Any, arn: str) -> dict[str, str]:
         found = trail.get_paginator("lookup_events").paginate(LookupAttributes=[{"AttributeKey": "ResourceName", "AttributeValue": arn}])
         return {event["EventName"]: event["CloudTrailEvent"] for event in found.build_full_result()["Events"]}
@@ -234,7 +234,7 @@ def test_each_account_has_it_on_record(pair):
 
 
 @LONG
-def test_three_nodes_copy_while_keys_rotate_and_after_their_leader_is_killed(tmp_path):
+def test_replication_survives_key_rotation_and_leader_failure(tmp_path):
     def status() -> dict:
         return json.loads(conclave("cluster", "status", "--data-dir", follower.data, "--format", "json").stdout)
 
@@ -254,7 +254,7 @@ def test_three_nodes_copy_while_keys_rotate_and_after_their_leader_is_killed(tmp
         assert conclave("operator", "rotate-keys", "--no-wait", "--data-dir", follower.data).returncode == 0
         wait_for(has_rotated, 60, "the rotation to end", every=0.5)
 
-        # So that a change waits for the next leader.
+        # Disable the key, so that a change stays pending for the next leader.
         pair.other("kms").disable_key(KeyId=pair.key)
         pair.put("last")
         pair.until("Failed")

@@ -1,4 +1,4 @@
-"""Admission control: one caller's expensive calls neither exhaust a node's memory nor keep other callers out."""
+"""Tests admission control: one caller's expensive calls neither exhaust a node's memory nor block other callers."""
 from __future__ import annotations
 
 import base64
@@ -21,7 +21,7 @@ from support.costs import MIB, signer, start_capped
 from support.findings import shown, wait_for_no_finding
 from support.functions import make_role, zipped
 from support.identities import as_somebody, document
-from support.keys import Somebody, neighbour, user
+from support.keys import Identity, neighbour, user
 from support.marks import LONG
 from support.node import Node, new_name
 from support.waiting import wait_for
@@ -34,19 +34,19 @@ TARGET_PREFIXES = {"conclave": "Conclave", "secretsmanager": "secretsmanager", "
 FLOOD_THREADS_MAX = 12
 
 
-def request(node: Node, caller: Somebody, operation: str, service: str = "conclave", **members: object) -> bytes:
+def request(node: Node, caller: Identity, operation: str, service: str = "conclave", **members: object) -> bytes:
     headers = [("X-Amz-Target", f"{TARGET_PREFIXES[service]}.{operation}")]
     headers += [("X-Amz-Security-Token", caller.credentials["SessionToken"])] if "SessionToken" in caller.credentials else []
     return node.sign(None, members, by=signer(node, caller.credentials, service), signed=headers).render()
 
 
-def watch_request(node: Node, caller: Somebody, seconds: int = 300, **members: object) -> bytes:
+def watch_request(node: Node, caller: Identity, seconds: int = 300, **members: object) -> bytes:
     cursor = node.send(request(node, caller, "WatchSecrets", Prefixes=[""])).json["Cursor"]
     return request(node, caller, "WatchSecrets", Cursor=cursor, WaitSeconds=seconds, **(members or {"Prefixes": [""]}))
 
 
-def upload_request(node: Node, caller: Somebody, byte_count: int) -> bytes:
-    """Replaces the code of a new function."""
+def upload_request(node: Node, caller: Identity, byte_count: int) -> bytes:
+    """Creates a function, and returns a request that replaces its code."""
     name = new_name("function")
     node.client(service="lambda").create_function(FunctionName=name, Role=make_role(node), Runtime="provided.al2023", Handler="run", Code={})
     body = json.dumps({"ZipFile": base64.b64encode(zipped({"bootstrap": random.randbytes(byte_count)})).decode()}).encode()
@@ -66,9 +66,9 @@ def watcher_count(node: Node) -> float:
 
 
 class Bystander:
-    """A user who needs the node during a flood."""
+    """A user whose calls must still succeed during a flood."""
 
-    def __init__(self, node: Node, of: Somebody | None = None) -> None:
+    def __init__(self, node: Node, of: Identity | None = None) -> None:
         self.node, self.caller, revoked = node, user(node, "*", of=of), user(node, of=of)
         self.secret = self.caller.sm.create_secret(Name=new_name(), SecretString="v" * 65_536)["ARN"]
         self.key = {"UserName": revoked.arn.split("/")[-1], "AccessKeyId": revoked.credentials["AccessKeyId"]}
@@ -92,7 +92,10 @@ class Bystander:
 
 @contextmanager
 def flood(node: Node, call: bytes, connection_count: int) -> Iterator[Counter[str]]:
-    """Repeats the call on each connection as soon as it is answered. Yields the counts of the outcomes once each connection has sent it."""
+    """Resends the call on each connection as soon as it is answered.
+
+    Yields a live counter of the outcomes once every connection has sent the call.
+    """
     thread_count = min(connection_count, FLOOD_THREADS_MAX)
     outcomes: Counter[str] = Counter()
     lock, stop, started = threading.Lock(), threading.Event(), threading.Semaphore(0)
@@ -140,33 +143,36 @@ def flood(node: Node, call: bytes, connection_count: int) -> Iterator[Counter[st
 
 @dataclass
 class Load:
-    """`make` takes the node, the flooding caller and the ARN of a secret. `outcome` is that of an admitted call; None if the call only waits."""
+    """A kind of flood. `make` builds the call from the node, the flooding caller and a secret's ARN.
 
-    make: Callable[[Node, Somebody, str], bytes]
+    `outcome` is the outcome of an admitted call, or None if the call only waits.
+    """
+
+    make: Callable[[Node, Identity, str], bytes]
     connection_count: int
     rights: tuple[str, ...] = ()
     outcome: str | None = "ok"
 
 
-def missing_rights(node: Node, caller: Somebody, secret: str) -> bytes:
+def missing_rights(node: Node, caller: Identity, secret: str) -> bytes:
     return request(node, caller, "ListMissingRights", Questions=[{"Action": "secretsmanager:GetSecretValue", "Resource": secret}] * 100)
 
 
-def backtracking_pattern(node: Node, caller: Somebody, _: str) -> bytes:
+def backtracking_pattern(node: Node, caller: Identity, _: str) -> bytes:
     return request(node, caller, "PutParameter", "ssm", Name="/p", Type="String", AllowedPattern=r"(\w+\s?)*", Value="a" * 4_000 + "!")
 
 
-def watch_repeated_names(node: Node, caller: Somebody, _: str) -> bytes:
+def watch_repeated_names(node: Node, caller: Identity, _: str) -> bytes:
     return watch_request(node, caller, SecretIds=["a"] * 1_000, ParameterNames=["/a"] * 1_000)
 
 
-def watch_longest_names(node: Node, caller: Somebody, _: str) -> bytes:
+def watch_longest_names(node: Node, caller: Identity, _: str) -> bytes:
     return watch_request(
         node, caller, SecretIds=[f"{number:0512}" for number in range(1_000)], Prefixes=[f"{number:0512}" for number in range(100)],
         ParameterNames=[f"/{number:0300}" for number in range(1_000)], ParameterPaths=[f"/{number:0900}" for number in range(100)])
 
 
-def audit_search(node: Node, caller: Somebody, _: str) -> bytes:
+def audit_search(node: Node, caller: Identity, _: str) -> bytes:
     return request(node, caller, "SearchAuditRecords", action="*" * 256, limit=2_000)
 
 
@@ -188,7 +194,7 @@ LOADS = {
 
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("name", [pytest.param(name, marks=[] if name == "query" else [LONG]) for name in LOADS])
-def test_one_callers_flood_leaves_room_for_others(make_node, name):
+def test_flood_by_one_caller_does_not_block_others(make_node, name):
     node, load = start_capped(make_node(options=AUDITED, log_level="info")), LOADS[name]
     bystanders = [Bystander(node), Bystander(node, of=neighbour(node))]
     call = load.make(node, user(node, *load.rights), bystanders[0].secret)
@@ -200,30 +206,30 @@ def test_one_callers_flood_leaves_room_for_others(make_node, name):
         wait_for(is_under_way, 60, "the flood to take effect")
         for bystander in bystanders * 2:
             bystander.assert_is_served()
-    # A request whose body finds no memory gets a 503.
+    # A request gets a 503 if no memory is available for its body.
     assert set(outcomes) <= {load.outcome, THROTTLED, "ServiceUnavailableException"}, outcomes
     node.still_serves()
 
 
-# ---------------------------------------------------------------- shares, the trail and the finding
+# ---------------------------------------------------------------- caller shares, auditing and the finding
 
 
-def role_sessions(node: Node, count: int) -> tuple[str, list[Somebody]]:
-    """The ARN of a new role without rights, and sessions of it with different names."""
+def role_sessions(node: Node, count: int) -> tuple[str, list[Identity]]:
+    """Creates a role without permissions. Returns its ARN and `count` sessions with different names."""
     trust = document("sts:AssumeRole", Principal={"AWS": node.account})
     arn = node.client(service="iam").create_role(RoleName=new_name("role"), AssumeRolePolicyDocument=trust)["Role"]["Arn"]
     sts = as_somebody(node, user(node, "sts:AssumeRole").credentials, "sts")
     sessions = [sts.assume_role(RoleArn=arn, RoleSessionName=f"pod{number}") for number in range(count)]
-    return arn, [Somebody(node, session["AssumedRoleUser"]["Arn"], session["Credentials"]) for session in sessions]
+    return arn, [Identity(node, session["AssumedRoleUser"]["Arn"], session["Credentials"]) for session in sessions]
 
 
-def begin_watch(node: Node, caller: Somebody, stack: ExitStack) -> Connection:
+def begin_watch(node: Node, caller: Identity, stack: ExitStack) -> Connection:
     connection = stack.enter_context(node.connect())
     connection.send(watch_request(node, caller))
     return connection
 
 
-def test_a_role_may_use_all_watchers_but_has_one_share_and_its_throttled_calls_are_recorded(make_node):
+def test_role_sessions_share_one_watcher_quota_and_throttling_is_audited(make_node):
     node = make_node(options=[*AUDITED, "--watchers-max", "4"]).start()
     (_, pods), colleague, outsider = role_sessions(node, 5), user(node), neighbour(node)
     with ExitStack() as stack:
@@ -233,7 +239,7 @@ def test_a_role_may_use_all_watchers_but_has_one_share_and_its_throttled_calls_a
             wait_for(lambda: watcher_count(node) == len(fleet), 30, "the call to wait")
         assert node.send(watch_request(node, pods[4])).code == THROTTLED
 
-        # Each newcomer displaces the newest watcher of the largest caller, until the shares are equal.
+        # Each new caller displaces the newest watcher of the caller with the most, until the shares are equal.
         for newcomer in (colleague, outsider):
             begin_watch(node, newcomer, stack)
             assert fleet.pop().read_answer().code == THROTTLED
@@ -245,7 +251,7 @@ def test_a_role_may_use_all_watchers_but_has_one_share_and_its_throttled_calls_a
 
 
 @LONG
-def test_lasting_throttling_is_a_finding_that_names_the_caller_and_each_call_is_counted(make_node):
+def test_sustained_throttling_raises_a_finding_and_every_call_is_counted(make_node):
     node = make_node(options=[*AUDITED, "--watchers-max", "1", "--audit-keep-bytes", str(4 << 20)]).start()
     role, (holder, pod) = role_sessions(node, 2)
     call, outcomes = watch_request(node, pod), []
@@ -265,7 +271,7 @@ def test_lasting_throttling_is_a_finding_that_names_the_caller_and_each_call_is_
         (finding,) = wait_for(throttle_and_read_findings, 40, "the finding", every=0.5)
     assert (finding["subject"], finding["severity"], set(outcomes)) == (role, "warning", {THROTTLED}) and "WatchSecrets" in finding["text"]
     wait_for(lambda: count_in_trail() == len(outcomes), 30, "each throttled call to be in the trail", every=0.5)
-    # The search that the advice gives finds the calls of the role's sessions.
+    # The search suggested in the advice finds the calls of the role's sessions.
     assert role in shlex.split(finding["advice"])
     assert pod.arn in {record["userIdentity"].get("arn") for record in records(node, "--principal", role, "--action", "WatchSecrets")}
     wait_for_no_finding(node, "caller-throttled")

@@ -1,6 +1,7 @@
-"""`conclave agent`: an application beside it has no key, and AWS's own clients find the agent's credentials by themselves.
+"""Tests `conclave agent`: an application has no access key, and AWS's clients discover the agent's credentials by
+themselves.
 
-Every other place where a client looks for credentials is switched off, and nothing is called but 127.0.0.1.
+All other credential sources are disabled, and only 127.0.0.1 is called.
 """
 from __future__ import annotations
 
@@ -40,7 +41,7 @@ pytestmark = pytest.mark.about("agent")
 ROLE = "arn:aws:iam::123456789012:role/app"
 AWS = Path(sys.executable).with_name("aws")
 
-# Prints what GetSecretValue gives, with credentials from wherever boto3 finds them, and says where that was.
+# Reads a secret with boto3's default credential chain. Prints the source of the credentials, then the value.
 READ_SECRET = """
 import boto3, sys
 session = boto3.session.Session()
@@ -48,11 +49,11 @@ print(session.get_credentials().method, session.client("secretsmanager").get_sec
 """
 
 
-class Cluster:
-    """What the agent asks of a cluster, and no more: sessions of a role, and values of secrets to whoever has one."""
+class FakeCluster:
+    """Implements only what the agent needs: role sessions, and secret values for callers with a session."""
 
-    def __init__(self, folder: Path, like: Cluster | None = None) -> None:
-        """`like`: another node of the same cluster."""
+    def __init__(self, folder: Path, like: FakeCluster | None = None) -> None:
+        """`like` is another node of the same cluster, whose CA and values this one shares."""
         self.authority: Authority = like.authority if like else Authority(folder)
         self.values: dict[tuple[str, str], dict] = like.values if like else {}
         self.reads: list[str] = []
@@ -63,15 +64,15 @@ class Cluster:
         self.refusal_code = "AccessDenied"
         self.answers = threading.Event()
         self.answers.set()
-        stand_in = self
+        fake = self
 
         class Handler(BaseHTTPRequestHandler):
             protocol_version = "HTTP/1.1"
 
             def do_POST(self) -> None:
                 body = self.rfile.read(int(self.headers["content-length"])).decode()
-                status, answer = stand_in.answer(self.headers, body)
-                stand_in.answers.wait()
+                status, answer = fake.answer(self.headers, body)
+                fake.answers.wait()
                 self.send_response(status)
                 self.send_header("content-length", str(len(answer)))
                 self.end_headers()
@@ -84,7 +85,7 @@ class Cluster:
             daemon_threads = True
 
             def handle_error(self, *_: Any) -> None:
-                pass  # of a client that has gone
+                pass  # The client disconnected.
 
         self._server = Server(("127.0.0.1", 0), Handler)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -108,7 +109,7 @@ class Cluster:
             code = f"<Code>{self.refusal_code}</Code>"
             return self.refusal, f"<ErrorResponse><Error>{code}<Message>it&apos;s not for you</Message></Error></ErrorResponse>"
         if headers["x-amz-target"] == "Conclave.WatchSecrets":
-            # As release 0.8.0 answers: the agent polls.
+            # Respond as release 0.8.0 does, which makes the agent fall back to polling.
             return 400, json.dumps({"__type": "UnknownOperationException"})
         if "x-amz-target" in headers:
             return self._value(headers, json.loads(body))
@@ -133,7 +134,7 @@ class Cluster:
 
 
 class Agent:
-    """A running agent, and an application beside it."""
+    """A running agent, with helpers that act as the application next to it."""
 
     def __init__(self, folder: Path, environment: dict, *options: str) -> None:
         self.folder = folder
@@ -162,7 +163,7 @@ class Agent:
 
     @property
     def application(self) -> dict:
-        """The agent's lines, and no other way to get credentials."""
+        """The application's environment: the variables that the agent printed, and no other source of credentials."""
         nothing = {"AWS_CONFIG_FILE": os.devnull, "AWS_SHARED_CREDENTIALS_FILE": os.devnull, "AWS_EC2_METADATA_DISABLED": "true"}
         return plain_environment(HOME=str(self.folder), AWS_MAX_ATTEMPTS="1", AWS_PAGER="", **nothing, **self.lines)
 
@@ -174,7 +175,7 @@ class Agent:
         return done.stdout.strip()
 
     def ask(self, method: str = "GET", path: str = "/credentials", **headers: str) -> tuple[int, dict]:
-        """By hand; with the token, unless `headers` say otherwise."""
+        """Sends a raw HTTP request to the agent, with the token unless `headers` override it."""
         host, port = self.lines["AWS_CONTAINER_CREDENTIALS_FULL_URI"].split("/")[2].split(":")
         connection = HTTPConnection(host, int(port), timeout=5)
         connection.request(method, path, headers={"Authorization": self.token_file.read_text(), **headers})
@@ -186,22 +187,25 @@ class Agent:
         return answer if status == 200 else None
 
     def session(self) -> str:
-        """The newest access key id that the agent gives out."""
+        """Returns the access key ID that the agent currently serves."""
         return (self.credentials() or {}).get("AccessKeyId", "")
 
 
 @pytest.fixture
-def cluster(tmp_path: Path) -> Iterator[Cluster]:
+def cluster(tmp_path: Path) -> Iterator[FakeCluster]:
     folder = tmp_path / "cluster"
     folder.mkdir()
-    made = Cluster(folder)
+    made = FakeCluster(folder)
     yield made
     made.end()
 
 
 @pytest.fixture
 def start(tmp_path: Path) -> Iterator[Callable[..., Agent]]:
-    """start(environment, *options): an agent that has its first credentials. No log may hold anything secret."""
+    """Yields start(environment, *options), which returns an agent that has its first credentials.
+
+    On teardown, asserts that no log contains a secret.
+    """
     made: list[Agent] = []
 
     def start(environment: dict, *options: str) -> Agent:
@@ -219,8 +223,8 @@ def start(tmp_path: Path) -> Iterator[Callable[..., Agent]]:
 
 
 @pytest.fixture
-def pod(cluster: Cluster, tmp_path: Path) -> dict:
-    """What a platform gives a container that it vouches for."""
+def pod(cluster: FakeCluster, tmp_path: Path) -> dict:
+    """The environment that a platform gives a container with a web identity."""
     token = tmp_path / "identity"
     token.write_text("a.b.c\n")
     return {**cluster.environment, "AWS_ROLE_ARN": ROLE, "AWS_WEB_IDENTITY_TOKEN_FILE": str(token), "AWS_ROLE_SESSION_NAME": "pod-1"}
@@ -229,19 +233,19 @@ def pod(cluster: Cluster, tmp_path: Path) -> dict:
 # ---------------------------------------------------------------- clients
 
 
-def test_clients_find_the_role_of_a_token(start, pod, cluster):
+def test_clients_get_role_credentials_from_a_web_identity_token(start, pod, cluster):
     cluster.values["prod/db", "AWSCURRENT"] = {"SecretString": "v4lue"}
     agent = start(pod)
     assert agent.run(sys.executable, "-c", READ_SECRET, "prod/db") == "container-role v4lue"
     assert agent.run(AWS, "secretsmanager", "get-secret-value", "--secret-id", "prod/db", "--query", "SecretString", "--output", "text") == "v4lue"
-    (asked,) = cluster.asked
-    assert asked == {
+    (request,) = cluster.asked
+    assert request == {
         "Action": "AssumeRoleWithWebIdentity", "Version": "2011-06-15", "RoleArn": ROLE, "RoleSessionName": "pod-1", "WebIdentityToken": "a.b.c",
         "authorization": None,
     }
 
 
-def test_clients_find_the_role_of_a_user(start, cluster, tmp_path):
+def test_agent_assumes_a_role_with_a_users_access_key(start, cluster, tmp_path):
     file = tmp_path / "keys"
     file.write_bytes(b"\xef\xbb\xbf[profile app]\r\n aws_access_key_id = AKIAUSER # mine\r\n aws_secret_access_key = x\r\n")
     file.chmod(0o600)
@@ -250,15 +254,15 @@ def test_clients_find_the_role_of_a_user(start, cluster, tmp_path):
     assert cluster.asked[0]["Action"] == "AssumeRole" and "Credential=AKIAUSER/" in cluster.asked[0]["authorization"]
 
 
-def test_a_client_runs_the_agent_by_itself(cluster, pod, tmp_path):
-    """`credential_process`: no agent runs, and the token is read anew."""
+def test_agent_works_as_a_credential_process(cluster, pod, tmp_path):
+    """With `credential_process`, no agent keeps running, and the token is read again on each call."""
     cluster.values["x", "AWSCURRENT"] = {"SecretString": "v4lue"}
     configuration = tmp_path / "config"
     configuration.write_text(f"[default]\ncredential_process = '{executable()}' agent credentials --role-session-name by-hand\n")
     environment = plain_environment(
         HOME=str(tmp_path), **cluster.environment, AWS_CONFIG_FILE=str(configuration), AWS_SHARED_CREDENTIALS_FILE=os.devnull,
         AWS_EC2_METADATA_DISABLED="true", AWS_DEFAULT_REGION="eu-test-1", CONCLAVE_AGENT_CONFIG=str(tmp_path / "agent.yaml"))
-    # What only the agent is to know; boto3 would use the variables itself.
+    # Pass these settings in the agent's own file, since boto3 would use the environment variables itself.
     (tmp_path / "agent.yaml").write_text(f"role-arn: {ROLE}\nweb-identity-token-file: {pod['AWS_WEB_IDENTITY_TOKEN_FILE']}\n")
     for token in ("a.b.c", "d.e.f"):
         Path(pod["AWS_WEB_IDENTITY_TOKEN_FILE"]).write_text(token)
@@ -268,7 +272,7 @@ def test_a_client_runs_the_agent_by_itself(cluster, pod, tmp_path):
         assert cluster.asked[-1]["WebIdentityToken"] == token and cluster.asked[-1]["RoleSessionName"] == "by-hand"
 
 
-def test_what_the_cluster_refuses_is_told(cluster, pod):
+def test_credential_errors_are_reported(cluster, pod):
     def refusal(**more: str) -> str:
         done = subprocess.run(
             [executable(), "agent", "credentials"], env=plain_environment(**{**pod, **more}), stdin=subprocess.DEVNULL, capture_output=True,
@@ -280,16 +284,16 @@ def test_what_the_cluster_refuses_is_told(cluster, pod):
     assert "AccessDenied: it's not for you" in refusal()
     assert "is not trusted" in refusal(AWS_CA_BUNDLE=str(Authority(cluster.authority.folder / "..").file))
     assert "cannot open" in refusal(AWS_WEB_IDENTITY_TOKEN_FILE="/nowhere")
-    # A port that is ours, and where nobody listens.
-    with socket.socket() as nobody:
-        nobody.bind(("127.0.0.1", 0))
-        assert "Connection refused\n" in refusal(AWS_ENDPOINT_URL=f"https://127.0.0.1:{nobody.getsockname()[1]}")
+    # A port that is bound but not listening, so connections are refused.
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        assert "Connection refused\n" in refusal(AWS_ENDPOINT_URL=f"https://127.0.0.1:{closed.getsockname()[1]}")
 
 
 # ---------------------------------------------------------------- the endpoint
 
 
-def test_only_this_machine_with_the_token_gets_credentials(start, pod):
+def test_credentials_require_the_token_and_a_local_host_header(start, pod):
     agent = start(pod)
     assert stat.S_IMODE(agent.token_file.stat().st_mode) == 0o400 and re.fullmatch("[0-9a-f]{64}", agent.token_file.read_text())
     port = agent.lines["AWS_CONTAINER_CREDENTIALS_FULL_URI"].split(":")[2].split("/")[0]
@@ -303,14 +307,14 @@ def test_only_this_machine_with_the_token_gets_credentials(start, pod):
 
 
 @LONG
-def test_a_crowd_that_says_nothing_is_sent_away(start, pod):
+def test_idle_connections_and_oversized_requests_are_dropped(start, pod):
     agent = start(pod)
     port = int(agent.lines["AWS_CONTAINER_CREDENTIALS_FULL_URI"].split(":")[2].split("/")[0])
-    crowd = [socket.create_connection(("127.0.0.1", port), timeout=20) for _ in range(80)]
-    # The last ones found no seat.
-    assert crowd[-1].recv(1) == b""
-    # The first have to speak within ten seconds.
-    assert crowd[0].recv(1) == b""
+    idle = [socket.create_connection(("127.0.0.1", port), timeout=20) for _ in range(80)]
+    # The last connections exceed the connection limit.
+    assert idle[-1].recv(1) == b""
+    # The first connections time out after ten seconds without a request.
+    assert idle[0].recv(1) == b""
     assert agent.session() == "ASIA1"
     huge = socket.create_connection(("127.0.0.1", port), timeout=20)
     huge.sendall(b"GET /credentials HTTP/1.1\r\nHost: localhost\r\nX: " + b"x" * 100_000 + b"\r\n\r\n")
@@ -327,7 +331,7 @@ def test_a_crowd_that_says_nothing_is_sent_away(start, pod):
 
 
 @LONG
-def test_old_credentials_are_given_out_as_long_as_they_are_good(start, pod, cluster):
+def test_old_credentials_are_served_until_they_expire(start, pod, cluster):
     cluster.lifetime = 8
     agent = start(pod)
     Path(pod["AWS_WEB_IDENTITY_TOKEN_FILE"]).write_text("new.er.one")
@@ -342,7 +346,7 @@ def test_old_credentials_are_given_out_as_long_as_they_are_good(start, pod, clus
 
 
 @pytest.mark.parametrize("code", ["InvalidClientTokenId", "AccessDenied", "ExpiredToken"])
-def test_an_agent_that_the_cluster_refuses_gives_out_nothing(start, pod, cluster, code):
+def test_agent_serves_no_credentials_once_the_cluster_refuses_it(start, pod, cluster, code):
     agent = start(pod)
     cluster.refusal, cluster.refusal_code = 403, code
     agent.signal(signal.SIGHUP)
@@ -353,7 +357,7 @@ def test_an_agent_that_the_cluster_refuses_gives_out_nothing(start, pod, cluster
     wait_for(lambda: agent.session() == "ASIA2", 20, "new credentials after the next try")
 
 
-def test_the_agent_ends_in_the_middle_of_a_question(start, pod, cluster):
+def test_agent_stops_promptly_during_a_pending_request(start, pod, cluster):
     agent = start(pod)
     cluster.answers.clear()
     agent.signal(signal.SIGHUP)
@@ -367,27 +371,27 @@ def test_the_agent_ends_in_the_middle_of_a_question(start, pod, cluster):
 # ---------------------------------------------------------------- secrets in files
 
 
-def test_secrets_lie_in_files_and_follow_the_cluster(start, pod, cluster, tmp_path):
+def test_secret_files_are_written_and_kept_up_to_date(start, pod, cluster, tmp_path):
     old, new = new_value("ä" * 20_000), new_value()
     cluster.values["prod/db", "AWSCURRENT"] = {"SecretString": old}
     cluster.values["prod/db", "AWSPREVIOUS"] = {"SecretBinary": base64.b64encode(b"\0\xff").decode()}
-    current, previous, told = tmp_path / "current", tmp_path / "previous", tmp_path / "told"
+    current, previous, trace = tmp_path / "current", tmp_path / "previous", tmp_path / "told"
     (tmp_path / "agent.yaml").write_text(
         f"secrets: [{{name: prod/db, path: {previous}, mode: 0440, version-stage: AWSPREVIOUS}}]\n"
-        f"refresh-seconds: 1\nreload-command: 'cat {current} >> {told}; echo ${{AWS_ROLE_ARN-}}${{AWS_SECRET_ACCESS_KEY-}} >> {told}'\n")
+        f"refresh-seconds: 1\nreload-command: 'cat {current} >> {trace}; echo ${{AWS_ROLE_ARN-}}${{AWS_SECRET_ACCESS_KEY-}} >> {trace}'\n")
     agent = start(pod, "--config", str(tmp_path / "agent.yaml"), "--secret", f"prod/db={current}")
-    wait_for(told.exists, 10, "the files and the command")
+    wait_for(trace.exists, 10, "the files and the command")
     assert current.read_text() == old and previous.read_bytes() == b"\0\xff"
     assert [stat.S_IMODE(path.stat().st_mode) for path in (current, previous)] == [0o400, 0o440]
     seen = set()
     cluster.values["prod/db", "AWSCURRENT"] = {"SecretString": new}
     wait_for(lambda: seen.add(current.read_text()) or new in seen, 10, "the new value", every=0)
     assert seen <= {old, new}, "a part of a value was in the file"
-    wait_for(lambda: told.read_text().count(ROLE) == 2, 10, "the command to run again")
-    # Nothing has changed since, and a file that somebody removes comes back.
+    wait_for(lambda: trace.read_text().count(ROLE) == 2, 10, "the command to run again")
+    # A deleted file is restored, even though the secret has not changed.
     previous.unlink()
     wait_for(previous.exists, 10, "the file to come back")
-    # What the cluster has no more stays as it was.
+    # A file keeps its content when its secret no longer exists.
     cluster.values.clear()
     wait_for(lambda: "ResourceNotFoundException" in agent.log.read_text(), 10, "a word in the log")
     assert current.read_text() == new
@@ -396,13 +400,15 @@ def test_secrets_lie_in_files_and_follow_the_cluster(start, pod, cluster, tmp_pa
 
 
 def test_one_reload_command_runs_at_a_time(start, pod, cluster, tmp_path):
-    """SIGHUP begins the agent's work anew, also in the middle of the command. What is new meanwhile is told after its end."""
+    """SIGHUP restarts the agent's work, even while the command runs. Changes made meanwhile trigger a reload once it
+    ends.
+    """
     cluster.values["x", "AWSCURRENT"] = {"SecretString": "one"}
-    file, told, may_end = tmp_path / "x", tmp_path / "told", tmp_path / "may-end"
-    command = f"echo begun $(cat {file}) >> {told}; until [ -e {may_end} ]; do sleep 0.1; done; echo ended >> {told}"
+    file, trace, may_end = tmp_path / "x", tmp_path / "told", tmp_path / "may-end"
+    command = f"echo begun $(cat {file}) >> {trace}; until [ -e {may_end} ]; do sleep 0.1; done; echo ended >> {trace}"
     agent = start(pod, "--secret", f"x={file}", "--reload-command", command)
     try:
-        wait_for(told.exists, 10, "the command")
+        wait_for(trace.exists, 10, "the command")
         cluster.values["x", "AWSCURRENT"] = {"SecretString": "two"}
         agent.process.send_signal(signal.SIGHUP)
         wait_for(lambda: file.read_text() == "two", 10, "the new value")
@@ -411,7 +417,7 @@ def test_one_reload_command_runs_at_a_time(start, pod, cluster, tmp_path):
     finally:
         may_end.touch()
     wait_for(lambda: agent.log.read_text().count("ran the reload command") == 2, 10, "the second command")
-    assert told.read_text() == "begun one\nended\nbegun two\nended\n"
+    assert trace.read_text() == "begun one\nended\nbegun two\nended\n"
 
 
 def test_a_process_is_signalled_after_a_change(start, pod, cluster, tmp_path):
@@ -431,7 +437,7 @@ def test_a_process_is_signalled_after_a_change(start, pod, cluster, tmp_path):
 
 
 @pytest.mark.skipif(os.getuid() != 0, reason="only root can give files away")
-def test_files_can_belong_to_the_application(start, pod, cluster, tmp_path):
+def test_secret_and_token_files_get_the_configured_owner(start, pod, cluster, tmp_path):
     cluster.values["x", "AWSCURRENT"] = {"SecretString": "one"}
     (tmp_path / "agent.yaml").write_text(f"secrets: [{{name: x, path: {tmp_path / 'x'}, owner: 'nobody:0'}}]\ntoken-owner: nobody\n")
     agent = start(pod, "--config", str(tmp_path / "agent.yaml"))
@@ -442,8 +448,8 @@ def test_files_can_belong_to_the_application(start, pod, cluster, tmp_path):
 # ---------------------------------------------------------------- a real node
 
 
-def test_a_node_takes_what_the_agent_signs_and_gives_out(start, node: Node, sm, secret, value, tmp_path):
-    """A user's own key, without a role."""
+def test_node_accepts_the_agents_requests_and_credentials(start, node: Node, sm, secret, value, tmp_path):
+    """The agent uses a user's access key directly, without a role."""
     environment = node.client_environment()
     agent = start(environment, "--secret", f"{secret['Name']}={tmp_path / 'value'}", "--refresh-seconds", "1")
     assert agent.run(sys.executable, "-c", READ_SECRET, secret["Name"]) == f"container-role {value}"
@@ -454,8 +460,8 @@ def test_a_node_takes_what_the_agent_signs_and_gives_out(start, node: Node, sm, 
     wait_for(lambda: (tmp_path / "value").read_text() == changed, 10, "the new value")
 
 
-def test_a_node_takes_the_empty_token_of_a_users_key_as_none(start, node: Node, secret, value):
-    """SDKs require the member `Token`, and some send it on although it is empty."""
+def test_node_treats_an_empty_session_token_as_absent(start, node: Node, secret, value):
+    """SDKs require the member `Token`, and some forward it even when it is empty."""
     given = start(node.client_environment()).credentials()
     assert given["Token"] == ""
     answer = node.call("GetSecretValue", {"SecretId": secret["ARN"]}, signed=[("X-Amz-Security-Token", "")])
@@ -469,8 +475,8 @@ def test_a_node_takes_the_empty_token_of_a_users_key_as_none(start, node: Node, 
 
 
 @LONG
-def test_a_node_gives_the_agent_a_role(start, node: Node, secret, value):
-    """The user may do nothing but take on the role, which may read one secret."""
+def test_agent_assumes_a_role_on_a_real_node(start, node: Node, secret, value):
+    """The user may only assume the role, and the role may read one secret."""
     iam = boto3.client(
         "iam", region_name=node.region, endpoint_url=node.endpoint, verify=node.ca_file, aws_access_key_id=node.access_key_id,
         aws_secret_access_key=node.secret_access_key)
@@ -494,7 +500,7 @@ def test_a_node_gives_the_agent_a_role(start, node: Node, secret, value):
     assert agent.run(sys.executable, "-c", READ_SECRET, secret["Name"]) == f"container-role {value}"
     assert agent.run(AWS, "sts", "get-caller-identity", "--query", "Arn", "--output", "text").endswith(f":assumed-role/{name}/test")
 
-    # The key is lost: its sessions end with it, and the agent says why there are no others.
+    # Deactivating the key ends its sessions, and the agent reports why it cannot get new ones.
     iam.update_access_key(UserName=name, AccessKeyId=key["AccessKeyId"], Status="Inactive")
     agent.signal(signal.SIGHUP)
     wait_for(lambda: "InvalidClientTokenId" in agent.ask()[1].get("message", ""), 10, "the cause")

@@ -1,4 +1,4 @@
-"""`conclave agent` and the file system: what its paths lead to, which reloads it owes, and what SIGHUP changes."""
+"""Tests `conclave agent` with the file system: path resolution, pending reloads, and the effects of SIGHUP."""
 from __future__ import annotations
 
 import json
@@ -15,7 +15,7 @@ import test_agent
 from support.marks import LONG
 from support.node import executable, plain_environment
 from support.waiting import wait_for
-from test_agent import ROLE, Agent, Cluster
+from test_agent import ROLE, Agent, FakeCluster
 
 pytestmark = pytest.mark.about("agent")
 
@@ -26,16 +26,16 @@ OTHER_USER = 54321
 
 
 @pytest.fixture(autouse=True)
-def values(cluster: Cluster) -> None:
+def values(cluster: FakeCluster) -> None:
     put(cluster, "x", "pl41n-x")
     put(cluster, "y", "pl41n-y")
 
 
-def put(cluster: Cluster, name: str, value: str) -> None:
+def put(cluster: FakeCluster, name: str, value: str) -> None:
     cluster.values[name, "AWSCURRENT"] = {"SecretString": value}
 
 
-def wait_until_it_holds(path: Path, text: str) -> None:
+def wait_for_content(path: Path, text: str) -> None:
     wait_for(lambda: path.exists() and path.read_text() == text, 20, f"the content of {path.name}")
 
 
@@ -43,14 +43,14 @@ def wait_for_log(agent: Agent, text: str, count: int = 1) -> None:
     wait_for(lambda: agent.log.read_text().count(text) >= count, 20, f"'{text}' in the log")
 
 
-def wait_for_looks(cluster: Cluster, count: int = 2) -> None:
-    """Until the agent has finished so many looks at `x` that began after now."""
+def wait_for_polls(cluster: FakeCluster, count: int = 2) -> None:
+    """Waits until the agent has completed `count` new polls of the secret `x`."""
     before = cluster.reads.count("x")
     wait_for(lambda: cluster.reads.count("x") > before + count, 30, "more looks")
 
 
-def refusal(environment: dict, folder: Path, *options: object, before: tuple = ()) -> str:
-    """What an agent says that does not start."""
+def startup_error(environment: dict, folder: Path, *options: object, before: tuple = ()) -> str:
+    """Runs an agent that must fail to start, and returns its error output."""
     with open(folder / "errors", "w") as errors:
         done = subprocess.run(
             [str(word) for word in (*before, executable(), "agent", *options)], env=plain_environment(HOME=str(folder), **environment),
@@ -66,7 +66,7 @@ def mode(path: Path) -> int:
 # ---------------------------------------------------------------- links
 
 
-def test_symbolic_links_are_followed_and_stay(start, pod, cluster, tmp_path):
+def test_symlinks_are_followed_and_preserved(start, pod, cluster, tmp_path):
     memory, app = tmp_path / "memory", tmp_path / "app"
     (memory / "deep").mkdir(parents=True)
     app.mkdir()
@@ -81,20 +81,20 @@ def test_symbolic_links_are_followed_and_stay(start, pod, cluster, tmp_path):
     for value in ("pl41n-x", "pl41n-new"):
         put(cluster, "x", value)
         for target in paths.values():
-            wait_until_it_holds(memory / target, value)
+            wait_for_content(memory / target, value)
     assert {path.name: path.is_symlink() for path in app.iterdir()} == dict.fromkeys(links, True)
     assert mode(memory / "old") == 0o400 and (memory / "token").exists()
 
     (app / "moved").symlink_to(memory / "elsewhere")
     (app / "moved").replace(app / "old")
-    wait_until_it_holds(memory / "elsewhere", "pl41n-new")
+    wait_for_content(memory / "elsewhere", "pl41n-new")
     assert agent.stop() == 0
     assert agent.token_file.is_symlink() and not (memory / "token").exists()
 
 
 @as_root
 @pytest.mark.parametrize("path", ["app/file", "app/folder/kept", "app/ours"])
-def test_a_link_of_another_user_does_not_redirect_a_write(pod, tmp_path, path):
+def test_another_users_symlink_cannot_redirect_a_write(pod, tmp_path, path):
     app, private = tmp_path / "app", tmp_path / "private"
     app.mkdir()
     private.mkdir()
@@ -105,12 +105,12 @@ def test_a_link_of_another_user_does_not_redirect_a_write(pod, tmp_path, path):
     for theirs in (app, app / "file", app / "folder"):
         os.lchown(theirs, OTHER_USER, OTHER_USER)
     for options in (("--listen", "none", "--secret", f"x={path}"), ("--listen", "127.0.0.1:0", "--token-file", path)):
-        assert f"belongs to another user ({OTHER_USER})" in refusal(pod, tmp_path, *options)
+        assert f"belongs to another user ({OTHER_USER})" in startup_error(pod, tmp_path, *options)
     assert os.listdir(private) == ["kept"] and (private / "kept").read_text() == "kept"
 
 
 @as_root
-def test_a_link_of_another_user_is_followed_only_into_that_users_directory(start, pod, cluster, tmp_path):
+def test_another_users_symlink_is_followed_only_into_their_directory(start, pod, cluster, tmp_path):
     release, private, current = tmp_path / "release", tmp_path / "private", tmp_path / "current"
     (release / "secrets").mkdir(parents=True)
     (private / "secrets").mkdir(parents=True)
@@ -123,7 +123,7 @@ def test_a_link_of_another_user_is_followed_only_into_that_users_directory(start
 
     point_to(release)
     agent = start(pod, "--refresh-seconds", "1", "--secret", f"x={current}/secrets/x")
-    wait_until_it_holds(release / "secrets" / "x", "pl41n-x")
+    wait_for_content(release / "secrets" / "x", "pl41n-x")
     point_to(release / ".." / "private")
     wait_for_log(agent, "belongs to another user")
     assert not os.listdir(private / "secrets")
@@ -136,7 +136,7 @@ def test_a_hard_link_that_keeps_the_old_value_is_reported(start, pod, tmp_path):
     assert (tmp_path / "x").read_text() == "pl41n-x" and (tmp_path / "copy").read_text() == "old"
 
 
-# ---------------------------------------------------------------- what is no regular file
+# ---------------------------------------------------------------- non-regular files
 
 
 def make_socket(path: Path) -> None:
@@ -158,11 +158,11 @@ def link_to_pipe(path: Path) -> None:
     (lambda path: path.symlink_to("/proc/self/fd/1"), "leads to an open file of a process"),
     (lambda path: path.symlink_to("identity/below"), "Not a directory"),
 ])
-def test_what_is_no_regular_file_is_refused_and_stays(pod, tmp_path, make, sentence):
+def test_non_regular_file_is_refused_and_left_untouched(pod, tmp_path, make, sentence):
     make(tmp_path / "it")
     before = (tmp_path / "it").lstat()
-    assert sentence in refusal(pod, tmp_path, "--listen", "none", "--secret", "x=it")
-    assert sentence in refusal(pod, tmp_path, "--listen", "127.0.0.1:0", "--token-file", "it")
+    assert sentence in startup_error(pod, tmp_path, "--listen", "none", "--secret", "x=it")
+    assert sentence in startup_error(pod, tmp_path, "--listen", "127.0.0.1:0", "--token-file", "it")
     assert os.path.samestat(before, (tmp_path / "it").lstat())
 
 
@@ -173,12 +173,12 @@ def test_a_mounted_file_is_refused_with_the_advice_to_mount_its_directory(pod, t
     mounted = ("unshare", "--mount", "sh", "-c", 'mount --bind outside inside && exec "$@"', "sh")
     if subprocess.run([*mounted, "true"], cwd=tmp_path, capture_output=True).returncode != 0:
         pytest.skip("this machine allows no mounts")
-    said = refusal(pod, tmp_path, "--listen", "none", "--secret", "x=inside", before=mounted)
-    assert "'inside' is a mount point" in said and "mount its directory" in said
+    message = startup_error(pod, tmp_path, "--listen", "none", "--secret", "x=inside", before=mounted)
+    assert "'inside' is a mount point" in message and "mount its directory" in message
     assert (tmp_path / "outside").read_text() == "old"
 
 
-def test_what_comes_later_to_a_path_stops_that_file_alone(start, pod, cluster, tmp_path):
+def test_path_that_becomes_invalid_later_affects_only_its_own_file(start, pod, cluster, tmp_path):
     late = tmp_path / "late"
     secrets = (f"y={late}/pipe", f"y={late}/f", f"x={late}/./f", f"y={late}/good", f"x={tmp_path}/x")
     agent = start(pod, "--refresh-seconds", "1", *(f"--secret={secret}" for secret in secrets))
@@ -186,11 +186,11 @@ def test_what_comes_later_to_a_path_stops_that_file_alone(start, pod, cluster, t
     (tmp_path / "made").mkdir()
     os.mkfifo(tmp_path / "made" / "pipe")
     (tmp_path / "made").rename(late)
-    wait_until_it_holds(late / "good", "pl41n-y")
+    wait_for_content(late / "good", "pl41n-y")
     wait_for_log(agent, "is a named pipe")
     wait_for_log(agent, "are the same file")
     put(cluster, "x", "pl41n-new")
-    wait_until_it_holds(tmp_path / "x", "pl41n-new")
+    wait_for_content(tmp_path / "x", "pl41n-new")
     assert (late / "pipe").is_fifo() and not (late / "f").exists()
 
 
@@ -201,11 +201,11 @@ def test_a_pipe_as_pid_file_does_not_block_the_agent(start, pod, tmp_path):
     assert agent.stop() == 0
 
 
-# ---------------------------------------------------------------- one file, two uses
+# ---------------------------------------------------------------- conflicting paths
 
 
 @pytest.mark.parametrize("other", ["d/./f", "d//f", "d/../d/f", "{folder}/d/f", "linked/f", "link", "hard"])
-def test_two_names_of_one_file_are_refused(pod, tmp_path, other):
+def test_two_paths_to_the_same_file_are_refused(pod, tmp_path, other):
     (tmp_path / "d").mkdir()
     (tmp_path / "linked").symlink_to("d")
     (tmp_path / "link").symlink_to("d/f")
@@ -213,8 +213,8 @@ def test_two_names_of_one_file_are_refused(pod, tmp_path, other):
         (tmp_path / "d/f").touch()
         os.link(tmp_path / "d/f", tmp_path / "hard")
     other = other.format(folder=tmp_path)
-    said = refusal(pod, tmp_path, "--listen", "none", "--secret", "x=d/f", "--secret", f"y={other}")
-    assert f"the file of the secret x ('d/f') and the file of the secret y ('{other}') are the same file" in said
+    message = startup_error(pod, tmp_path, "--listen", "none", "--secret", "x=d/f", "--secret", f"y={other}")
+    assert f"the file of the secret x ('d/f') and the file of the secret y ('{other}') are the same file" in message
 
 
 @pytest.mark.parametrize(("path", "use"), [
@@ -228,12 +228,12 @@ def test_a_secret_does_not_replace_a_file_that_the_agent_uses(pod, cluster, tmp_
     (tmp_path / "keys").chmod(0o600)
     identity = ("--shared-credentials-file", "keys") if path == "keys" else ()
     path = path.format(authority=cluster.authority.file.name)
-    said = refusal(pod, tmp_path, "--config", "agent.yaml", "--secret", f"x=./{path}", *identity)
-    assert f"and {use}" in said and "are the same file" in said
+    message = startup_error(pod, tmp_path, "--config", "agent.yaml", "--secret", f"x=./{path}", *identity)
+    assert f"and {use}" in message and "are the same file" in message
 
 
-def test_the_token_does_not_replace_the_token_of_the_platform(pod, tmp_path):
-    assert "and the web identity token file" in refusal(pod, tmp_path, "--listen", "127.0.0.1:0", "--token-file", "identity")
+def test_token_file_cannot_overwrite_the_web_identity_token(pod, tmp_path):
+    assert "and the web identity token file" in startup_error(pod, tmp_path, "--listen", "127.0.0.1:0", "--token-file", "identity")
     assert (tmp_path / "identity").read_text() == "a.b.c\n"
 
 
@@ -241,17 +241,17 @@ def test_the_token_does_not_replace_the_token_of_the_platform(pod, tmp_path):
 
 
 @pytest.mark.parametrize("end", [signal.SIGTERM, signal.SIGKILL])
-def test_an_owed_reload_survives_the_agent(start, pod, cluster, tmp_path, end):
-    app, works, told = tmp_path / "app", tmp_path / "works", tmp_path / "told"
+def test_pending_reload_survives_an_agent_restart(start, pod, cluster, tmp_path, end):
+    app, works, trace = tmp_path / "app", tmp_path / "works", tmp_path / "told"
     app.mkdir()
-    options = ("--refresh-seconds", "1", "--secret", f"x={app}/x", "--reload-command", f"test -e {works} && cat {app}/x >> {told}")
+    options = ("--refresh-seconds", "1", "--secret", f"x={app}/x", "--reload-command", f"test -e {works} && cat {app}/x >> {trace}")
     agent = start(pod, *options)
     wait_for_log(agent, "the application was not told")
     agent.signal(end)
     agent.process.wait(10)
     assert {path.name: path.read_text() for path in app.iterdir()} == {"x": "pl41n-x", ".x.reload": ""}
 
-    # The reload needs no cluster.
+    # The pending reload runs even while the cluster is unavailable.
     works.touch()
     cluster.refusal = 503
     agent = Agent(tmp_path, pod, *options)
@@ -263,79 +263,79 @@ def test_an_owed_reload_survives_the_agent(start, pod, cluster, tmp_path, end):
 
     cluster.refusal = None
     start(pod, *options)
-    wait_for_looks(cluster, 1)
-    assert told.read_text() == "pl41n-x"
+    wait_for_polls(cluster, 1)
+    assert trace.read_text() == "pl41n-x"
 
 
-def test_an_owed_reload_is_found_in_a_directory_that_comes_late(start, pod, tmp_path):
-    volume, told = tmp_path / "volume", tmp_path / "told"
+def test_pending_reload_runs_once_its_directory_exists(start, pod, tmp_path):
+    volume, trace = tmp_path / "volume", tmp_path / "told"
     volume.mkdir()
     (volume / "x").write_text("pl41n-x")
     (volume / "x").chmod(0o400)
     (volume / ".x.reload").touch()
-    agent = start(pod, "--refresh-seconds", "1", "--secret", f"x={tmp_path}/app/x", "--reload-command", f"echo told > {told}")
+    agent = start(pod, "--refresh-seconds", "1", "--secret", f"x={tmp_path}/app/x", "--reload-command", f"echo told > {trace}")
     wait_for_log(agent, "there is no directory")
     volume.rename(tmp_path / "app")
-    wait_until_it_holds(told, "told\n")
+    wait_for_content(trace, "told\n")
 
 
-def test_a_reload_that_a_kill_interrupts_runs_again(start, pod, tmp_path):
-    killed, told = tmp_path / "killed", tmp_path / "told"
-    options = ("--secret", f"x={tmp_path}/x", "--reload-command", f"if mkdir {killed}; then kill -KILL $PPID; else echo told > {told}; fi")
+def test_reload_interrupted_by_a_kill_runs_again(start, pod, tmp_path):
+    killed, trace = tmp_path / "killed", tmp_path / "told"
+    options = ("--secret", f"x={tmp_path}/x", "--reload-command", f"if mkdir {killed}; then kill -KILL $PPID; else echo told > {trace}; fi")
     assert Agent(tmp_path, pod, *options).process.wait(20) == -signal.SIGKILL
     start(pod, *options)
-    wait_until_it_holds(told, "told\n")
+    wait_for_content(trace, "told\n")
 
 
 def test_a_reload_command_may_change_the_mode(start, pod, cluster, tmp_path):
-    file, told = tmp_path / "x", tmp_path / "told"
-    agent = start(pod, "--refresh-seconds", "1", "--secret", f"x={file}", "--reload-command", f"chmod 440 {file}; umask >> {told}")
+    file, trace = tmp_path / "x", tmp_path / "told"
+    agent = start(pod, "--refresh-seconds", "1", "--secret", f"x={file}", "--reload-command", f"chmod 440 {file}; umask >> {trace}")
     wait_for_log(agent, "ran the reload command")
-    wait_for_looks(cluster)
-    assert told.read_text() == "0077\n" and mode(file) == 0o440
-    # Somebody else's change is undone, and the command has its turn again.
+    wait_for_polls(cluster)
+    assert trace.read_text() == "0077\n" and mode(file) == 0o440
+    # A mode change by anyone else is reverted, and the reload command runs again.
     file.chmod(0o644)
     wait_for_log(agent, "ran the reload command", 2)
     assert mode(file) == 0o440
 
 
-def test_a_failing_reload_does_not_bless_somebody_elses_mode(start, pod, cluster, tmp_path):
+def test_external_mode_change_is_reverted_while_the_reload_fails(start, pod, cluster, tmp_path):
     file = tmp_path / "x"
     agent = start(pod, "--refresh-seconds", "3600", "--secret", f"x={file}", "--reload-command", "false")
     wait_for_log(agent, "the application was not told")
     file.chmod(0o644)
     wait_for_log(agent, "the application was not told", agent.log.read_text().count("the application was not told") + 1)
 
-    def is_put_back() -> bool:
-        # A look leaves the modes alone while the command runs.
+    def is_restored() -> bool:
+        # Keep signalling, since a refresh does not touch file modes while the reload command runs.
         agent.signal(signal.SIGHUP)
         return mode(file) == 0o400
 
-    wait_for(is_put_back, 20, "the mode", every=0.3)
+    wait_for(is_restored, 20, "the mode", every=0.3)
 
 
-def test_a_mode_that_is_put_back_needs_no_reload(start, pod, cluster, tmp_path):
-    file, told = tmp_path / "x", tmp_path / "told"
-    agent = start(pod, "--refresh-seconds", "1", "--secret", f"x={file}", "--reload-command", f"echo >> {told}")
+def test_restoring_a_mode_does_not_trigger_a_reload(start, pod, cluster, tmp_path):
+    file, trace = tmp_path / "x", tmp_path / "told"
+    agent = start(pod, "--refresh-seconds", "1", "--secret", f"x={file}", "--reload-command", f"echo >> {trace}")
     wait_for_log(agent, "ran the reload command")
     file.chmod(0o644)
     wait_for(lambda: mode(file) == 0o400, 20, "the mode")
-    wait_for_looks(cluster, 1)
-    assert told.read_text() == "\n"
+    wait_for_polls(cluster, 1)
+    assert trace.read_text() == "\n"
 
 
 @LONG
 def test_failures_do_not_slow_the_other_secrets(start, pod, cluster, tmp_path):
-    """Eight looks take 8 s. With pauses that double they would take more than 90."""
+    """Eight polls take 8 s. With exponential backoff they would take more than 90 s."""
     start(pod, "--refresh-seconds", "1", "--secret", f"missing={tmp_path}/m", "--secret", f"x={tmp_path}/x", "--reload-command", "false")
     wait_for(lambda: cluster.reads.count("x") >= 8, 40, "eight looks")
 
 
-def test_a_missing_secret_is_tried_again_alone(start, pod, cluster, tmp_path):
+def test_only_the_missing_secret_is_retried(start, pod, cluster, tmp_path):
     start(pod, "--refresh-seconds", "3600", "--secret", f"late={tmp_path}/late", "--secret", f"x={tmp_path}/x")
-    wait_until_it_holds(tmp_path / "x", "pl41n-x")
+    wait_for_content(tmp_path / "x", "pl41n-x")
     put(cluster, "late", "pl41n-late")
-    wait_until_it_holds(tmp_path / "late", "pl41n-late")
+    wait_for_content(tmp_path / "late", "pl41n-late")
     wait_for(lambda: cluster.reads.count("late") == 2, 20, "the second try")
     assert cluster.reads.count("x") == 1
 
@@ -343,19 +343,19 @@ def test_a_missing_secret_is_tried_again_alone(start, pod, cluster, tmp_path):
 # ---------------------------------------------------------------- the configuration
 
 
-def test_sighup_reads_the_configuration_again(start, pod, cluster, tmp_path):
-    file, x, y, told = tmp_path / "agent.yaml", tmp_path / "x", tmp_path / "y", tmp_path / "told"
+def test_sighup_reloads_the_configuration(start, pod, cluster, tmp_path):
+    file, x, y, trace = tmp_path / "agent.yaml", tmp_path / "x", tmp_path / "y", tmp_path / "told"
     del pod["AWS_ROLE_ARN"]
     file.write_text(f"role-arn: {ROLE}\nsecrets: [{{name: x, path: {x}}}]\n")
     agent = start(pod, "--config", str(file))
-    wait_until_it_holds(x, "pl41n-x")
+    wait_for_content(x, "pl41n-x")
 
     def change(text: str) -> None:
         file.write_text(text)
         agent.signal(signal.SIGHUP)
 
-    change(f"role-arn: {ROLE}2\ntoken-owner: '{os.getuid()}'\nreload-command: cat {y} > {told}\nsecrets: [{{name: y, path: {y}, mode: '0440'}}]\n")
-    wait_until_it_holds(told, "pl41n-y")
+    change(f"role-arn: {ROLE}2\ntoken-owner: '{os.getuid()}'\nreload-command: cat {y} > {trace}\nsecrets: [{{name: y, path: {y}, mode: '0440'}}]\n")
+    wait_for_content(trace, "pl41n-y")
     assert mode(y) == 0o440 and cluster.asked[-1]["RoleArn"] == f"{ROLE}2" and cluster.reads == ["x", "y"] and x.exists()
     wait_for_log(agent, "takes effect at the next start")
 
@@ -363,55 +363,55 @@ def test_sighup_reads_the_configuration_again(start, pod, cluster, tmp_path):
     for number, (text, cause) in enumerate(mistakes.items()):
         put(cluster, "y", f"pl41n-{number}")
         change(text)
-        wait_until_it_holds(told, f"pl41n-{number}")
+        wait_for_content(trace, f"pl41n-{number}")
         errors = [json.loads(line) for line in agent.log.read_text().splitlines() if "keeping the old one" in line]
         assert cause in errors[number]["reason"]
 
-    # The sessions of a role that was taken away are not given out any more.
+    # Sessions of a role that is no longer configured are not served.
     cluster.refusal = 503
     change(f"role-arn: {ROLE}3\n")
     wait_for(lambda: agent.ask()[0] == 503, 20, "the end of the old role's credentials")
 
 
-def test_sighup_keeps_a_configuration_that_came_through_a_pipe(start, pod, cluster, tmp_path):
+def test_sighup_keeps_a_configuration_read_from_a_pipe(start, pod, cluster, tmp_path):
     pipe = tmp_path / "agent.yaml"
     os.mkfifo(pipe)
     with subprocess.Popen(["sh", "-c", f"echo 'secrets: [{{name: x, path: {tmp_path}/x}}]' > {pipe}"]):
         agent = start(pod, "--config", str(pipe))
-    wait_until_it_holds(tmp_path / "x", "pl41n-x")
+    wait_for_content(tmp_path / "x", "pl41n-x")
     put(cluster, "x", "pl41n-new")
     agent.signal(signal.SIGHUP)
-    wait_until_it_holds(tmp_path / "x", "pl41n-new")
+    wait_for_content(tmp_path / "x", "pl41n-new")
 
 
 @pytest.mark.parametrize("text", ["", "# nothing yet\n", "---\n", "{}", "secrets:\n"])
-def test_an_empty_configuration_is_named_as_the_cause(pod, tmp_path, text):
+def test_empty_configuration_is_reported_as_the_cause(pod, tmp_path, text):
     (tmp_path / "agent.yaml").write_text(text)
     no_directory = {"XDG_RUNTIME_DIR": "", "RUNTIME_DIRECTORY": ""}
     for environment, options in (({}, ()), ({**pod, **no_directory}, ()), (pod, ("--listen", "none"))):
-        said = refusal(environment, tmp_path, "--config", "agent.yaml", *options)
-        assert "the configuration file 'agent.yaml' is empty" in said and "--token-file" not in said
+        message = startup_error(environment, tmp_path, "--config", "agent.yaml", *options)
+        assert "the configuration file 'agent.yaml' is empty" in message and "--token-file" not in message
 
 
 # ---------------------------------------------------------------- several nodes
 
 
-def test_the_agent_changes_to_a_node_that_answers(start, pod, cluster, tmp_path):
-    second = Cluster(cluster.authority.folder, like=cluster)
+def test_agent_fails_over_to_a_working_node(start, pod, cluster, tmp_path):
+    second = FakeCluster(cluster.authority.folder, like=cluster)
     try:
-        with socket.socket() as nobody:
-            nobody.bind(("127.0.0.1", 0))
-            urls = [f"https://127.0.0.1:{nobody.getsockname()[1]}", pod.pop("AWS_ENDPOINT_URL"), second.environment["AWS_ENDPOINT_URL"]]
+        with socket.socket() as closed:
+            closed.bind(("127.0.0.1", 0))
+            urls = [f"https://127.0.0.1:{closed.getsockname()[1]}", pod.pop("AWS_ENDPOINT_URL"), second.environment["AWS_ENDPOINT_URL"]]
             (tmp_path / "agent.yaml").write_text(f"endpoint-url: {json.dumps(urls)}\n")
             agent = start(pod, "--config", str(tmp_path / "agent.yaml"), "--refresh-seconds", "1", "--secret", f"x={tmp_path}/x")
             assert agent.lines["AWS_ENDPOINT_URL"] == urls[0]
-            wait_until_it_holds(tmp_path / "x", "pl41n-x")
+            wait_for_content(tmp_path / "x", "pl41n-x")
             assert not second.reads
 
             second.sessions = cluster.sessions
             cluster.refusal = 503
             put(cluster, "x", "pl41n-new")
-            wait_until_it_holds(tmp_path / "x", "pl41n-new")
+            wait_for_content(tmp_path / "x", "pl41n-new")
             assert second.reads and "changed to another node" in agent.log.read_text() and "cannot refresh" not in agent.log.read_text()
 
             def once() -> subprocess.CompletedProcess:
@@ -420,7 +420,7 @@ def test_the_agent_changes_to_a_node_that_answers(start, pod, cluster, tmp_path)
 
             agent.stop()
             assert json.loads(once().stdout)["AccessKeyId"] == "ASIA2"
-            # A refusal is an answer.
+            # A refusal is final: the agent does not try the next node.
             cluster.refusal = 403
             assert "AccessDenied" in once().stderr and second.sessions == 2
     finally:
@@ -428,9 +428,9 @@ def test_the_agent_changes_to_a_node_that_answers(start, pod, cluster, tmp_path)
 
 
 @pytest.mark.real
-def test_the_agent_leaves_nodes_that_hang(pod, cluster, tmp_path):
-    """One never finishes the handshake, one never answers."""
-    hanging = Cluster(cluster.authority.folder, like=cluster)
+def test_agent_fails_over_from_hanging_nodes(pod, cluster, tmp_path):
+    """One node never finishes the TLS handshake, and another never responds."""
+    hanging = FakeCluster(cluster.authority.folder, like=cluster)
     hanging.answers.clear()
     with socket.create_server(("127.0.0.1", 0)) as silent:
         urls = [f"https://127.0.0.1:{silent.getsockname()[1]}", hanging.environment["AWS_ENDPOINT_URL"], pod["AWS_ENDPOINT_URL"]]
@@ -446,7 +446,7 @@ def test_the_agent_leaves_nodes_that_hang(pod, cluster, tmp_path):
 # ---------------------------------------------------------------- the probe
 
 
-def test_the_probe_of_the_manual_passes_once_the_files_are_there(start, pod, cluster, tmp_path):
+def test_documented_startup_probe_passes_once_the_files_exist(start, pod, cluster, tmp_path):
     manual = (Path(__file__).parents[2] / "docs/use/pods.md").read_text()
     program, *words = manual.split("startupProbe: {exec: {command: [")[1].split("]")[0].replace("/run/agent", str(tmp_path)).split(", ")
     assert program == "conclave"
@@ -458,5 +458,5 @@ def test_the_probe_of_the_manual_passes_once_the_files_are_there(start, pod, clu
     early = probe()
     assert early.returncode == 1 and f"'{tmp_path}/password' is not ready" in early.stderr
     put(cluster, "prod/db", "pl41n-db")
-    wait_until_it_holds(tmp_path / "password", "pl41n-db")
+    wait_for_content(tmp_path / "password", "pl41n-db")
     assert probe().returncode == 0

@@ -1,4 +1,4 @@
-"""`conclave agent` with the old SDKs that distributions ship."""
+"""Tests `conclave agent` with the old SDKs that distributions ship."""
 from __future__ import annotations
 
 import json
@@ -18,7 +18,10 @@ pytestmark = [pytest.mark.about("agent"), pytest.mark.real]
 
 
 def test_debians_ruby_sdk_works_with_a_users_key(start, node: Node):
-    """That SDK cannot ask an endpoint that wants a token. It gets the agent's answer here, and makes of it what its container provider does."""
+    """This SDK cannot query an endpoint that requires a token.
+
+    The test passes it the agent's response, and builds credentials from that as the SDK's container provider would.
+    """
     sdk = unpacked("ruby-aws-sdk-core", "ruby-aws-eventstream", "ruby-aws-partitions", "ruby-aws-sigv4", "ruby-jmespath")
     libraries = [*sdk.glob("usr/share/rubygems-integration/all/gems/*/lib"), sdk / "usr/lib/ruby/vendor_ruby"]
     agent = start(node.client_environment())
@@ -29,7 +32,7 @@ def test_debians_ruby_sdk_works_with_a_users_key(start, node: Node):
         "puts Aws::STS::Client.new(credentials: credentials, endpoint: ENV.fetch('AWS_ENDPOINT_URL')).get_caller_identity.arn")
     ruby = [conda("ruby=3.3") / "bin/ruby", *(f"-I{path}" for path in libraries), "-e"]
     assert agent.run(*ruby, script).endswith(":root")
-    # As the manual advises for it.
+    # The setup that the manual recommends for this SDK.
     agent.lines.update(AWS_ACCESS_KEY_ID=node.access_key_id, AWS_SECRET_ACCESS_KEY=node.secret_access_key)
     script = (
         f"require 'aws-sdk-core'; credentials = Aws::ProcessCredentials.new('\"{executable()}\" agent credentials');"

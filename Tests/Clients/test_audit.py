@@ -1,4 +1,4 @@
-"""What goes on record, and how it is found again."""
+"""What the audit trail records, and how its records are searched."""
 from __future__ import annotations
 
 import functools
@@ -24,10 +24,10 @@ from test_web_identity import Platform
 
 pytestmark = pytest.mark.about("audit")
 
-# They need no permission, or say themselves whom they take.
-FREE = {"SearchParameters", "GetCallerIdentity", "GetSessionToken", "GetConsoleSession", "ListMissingRights", "SearchSecrets"}
-READS = ("Get", "List", "Describe", "BatchGet", "Validate", "Simulate", "Lookup", "Encrypt", "Decrypt", "ReEncrypt", "Generate")
-READS += ("Search", "Verify", "Explain", "Watch")
+# Operations that need no permission, or that decide for themselves which callers to accept.
+NO_PERMISSION_NEEDED = {"SearchParameters", "GetCallerIdentity", "GetSessionToken", "GetConsoleSession", "ListMissingRights", "SearchSecrets"}
+READ_ONLY_PREFIXES = ("Get", "List", "Describe", "BatchGet", "Validate", "Simulate", "Lookup", "Encrypt", "Decrypt", "ReEncrypt", "Generate")
+READ_ONLY_PREFIXES += ("Search", "Verify", "Explain", "Watch")
 
 
 @pytest.fixture(scope="module")
@@ -41,7 +41,7 @@ def node(tmp_path_factory):
 
 
 def example(shape, name=""):
-    """Something that fits a shape of AWS's model."""
+    """Returns an example value that fits a shape of AWS's service model."""
     if shape.type_name == "structure":
         return {member: example(shape.members[member], member) for member in shape.required_members}
     if shape.type_name == "list":
@@ -53,8 +53,10 @@ def example(shape, name=""):
     return f"arn:aws:iam::{ACCOUNT}:role/thing" if "Arn" in name else "thing".ljust(shape.metadata.get("min", 0), "s")
 
 
-def requests(node, service, operation, marker):
-    """Arguments of `Node.call` for a well-formed request and a malformed one. `marker` stands where it must not be copied from."""
+def sample_requests(node, service, operation, marker):
+    """Returns `Node.call` arguments for a well-formed and a malformed request. `marker` is placed in members that must
+    never reach the audit trail.
+    """
     model = None if service == "conclave" else node.client(service=service).meta.service_model
     if operation == "GetConsoleSession":
         return [(f"Action={operation}&Version={model.api_version}&Value={marker}".encode(), {"content_type": "application/x-www-form-urlencoded"})]
@@ -73,7 +75,7 @@ def requests(node, service, operation, marker):
     return [({**body, "SecretString": marker, "Plaintext": marker, "Value": marker}, options), (f'{{"SecretId": {marker}}}'.encode(), options)]
 
 
-def test_every_operation_of_every_kind_of_caller_has_one_record(node):
+def test_every_call_by_every_kind_of_caller_has_one_record(node):
     iam, everything = node.client(service="iam"), document("*", Resource="*")
     keys = [iam.create_access_key(UserName=iam.create_user(UserName=user)["User"]["UserName"])["AccessKey"] for user in ("ann", "nobody")]
     iam.put_user_policy(UserName="ann", PolicyName="all", PolicyDocument=everything)
@@ -83,18 +85,18 @@ def test_every_operation_of_every_kind_of_caller_has_one_record(node):
     keys += [sts.assume_role(RoleArn=role, RoleSessionName="job")["Credentials"], sts.get_federation_token(Name="guest")["Credentials"]]
     keys.append({"AccessKeyId": node.access_key_id, "SecretAccessKey": node.secret_access_key})
     callers = [("IAMUser", "user/ann"), ("IAMUser", "user/nobody"), ("AssumedRole", "all/job"), ("FederatedUser", "guest"), ("Root", "root")]
-    # The node says which operations it has, so a new one is tried, too.
+    # The operations come from the node's metrics, so that new ones are covered automatically.
     operations = set(re.findall(r'service="(\w+)",operation="(\w+)"', "".join(metrics(node))))
     operations -= {("other", "other"), ("sts", "AssumeRoleWithWebIdentity")}
     assert len(operations) > 130
     marker, calls = "Marker" + new_name(""), {}
     for service, operation in sorted(operations):
-        for body, options in requests(node, service, operation, marker):
+        for body, options in sample_requests(node, service, operation, marker):
             for key, caller in zip(keys, callers):
                 by = with_options(node.signer, service=service, access_key_id=key["AccessKeyId"], secret_access_key=key["SecretAccessKey"])
                 token = [("X-Amz-Security-Token", key["SessionToken"])] if "SessionToken" in key else []
                 answer = node.call(None, body, by=by, **{**options, "signed": options.get("signed", []) + token})
-                # A poll that finds no work has no record.
+                # A poll that finds no work is not audited.
                 if answer.body != b'{"Invocations":[]}':
                     calls[answer.headers["x-amzn-requestid"]] = (service, operation, key, caller, answer)
 
@@ -105,11 +107,11 @@ def test_every_operation_of_every_kind_of_caller_has_one_record(node):
         who, outcome = record["userIdentity"], record["conclave"]["outcome"]
         assert (record["eventSource"].split(".")[0], record["eventName"], record["sourceIPAddress"]) == (service, operation, "127.0.0.1")
         assert (who["type"], who["accessKeyId"], who["accountId"], who["arn"].endswith(name)) == (kind, key["AccessKeyId"], ACCOUNT, True)
-        said = f"{answer.headers}{answer.body!r}"
-        assert outcome == ("ok" if answer.status < 300 else "denied" if "AccessDenied" in said else "failed"), operation
-        assert outcome != "ok" or name != "user/nobody" or operation in FREE
-        assert ("errorCode" in record) == (outcome != "ok") and (service == "lambda" or record.get("errorCode", "") in said), operation
-        assert record["readOnly"] == operation.startswith(READS), operation
+        response_text = f"{answer.headers}{answer.body!r}"
+        assert outcome == ("ok" if answer.status < 300 else "denied" if "AccessDenied" in response_text else "failed"), operation
+        assert outcome != "ok" or name != "user/nobody" or operation in NO_PERMISSION_NEEDED
+        assert ("errorCode" in record) == (outcome != "ok") and (service == "lambda" or record.get("errorCode", "") in response_text), operation
+        assert record["readOnly"] == operation.startswith(READ_ONLY_PREFIXES), operation
     assert_not_stored(node, marker, *(key["SecretAccessKey"] for key in keys), keys[2]["SessionToken"])
 
 
@@ -119,7 +121,7 @@ def assert_not_stored(node, *texts):
     assert stored and not any(text.encode() in stored for text in texts)
 
 
-def test_each_read_names_its_version_however_it_is_answered(node, sm, secret, name, value):
+def test_every_kind_of_read_records_the_version_it_returned(node, sm, secret, name, value):
     wait_for(lambda: sm.get_secret_value(SecretId=name) and "LastAccessedDate" in sm.describe_secret(SecretId=name), 60, "the day of the read")
     reader = user_clients(node, "secretsmanager:*", "ssm:*")
     for _ in range(3):
@@ -143,7 +145,7 @@ def test_each_read_names_its_version_however_it_is_answered(node, sm, secret, na
 
 
 @pytest.mark.about("parameterstore")
-def test_a_parameters_records_name_its_versions_and_never_a_value(node):
+def test_parameter_records_contain_versions_but_no_values(node):
     ssm, name, values = user_clients(node, "ssm:*", "kms:*")("ssm"), new_name("/audited/"), [new_value(), new_value()]
     key = node.client(service="kms").create_key()["KeyMetadata"]["Arn"]
     answers = [
@@ -161,16 +163,16 @@ def test_a_parameters_records_name_its_versions_and_never_a_value(node):
     assert [[one["ARN"] for one in record["resources"]] for record in found] == [[arn], [arn, key], [arn], [arn], [arn], [arn, key], [arn]]
     data = [record.get("additionalEventData", {}) for record in found]
     assert [record["responseElements"] for record in found[:3]] == [{"version": 1}, {"version": 2}, {"version": 1}]
-    # Without decryption nobody has seen the value.
+    # A read without decryption reveals no value, so it records no version.
     assert [one.get("versionsRead") for one in data[3:6]] == [["1"], None, ["1", "2"]]
-    # Every member named Value is withheld from the request's parameters, also that of a tag.
+    # Every member named Value is omitted from the recorded request parameters, including a tag's value.
     assert found[0]["requestParameters"] == {"name": name, "type": "String", "tags": [{"key": "team", "value": None}]}
     assert data[0]["tag"] == "team=blue"
     assert_not_stored(node, *values)
 
 
-def test_strangers_are_summed_up(node):
-    began = time.monotonic()
+def test_unauthenticated_requests_are_recorded_as_counts(node):
+    start_time = time.monotonic()
     for _ in range(20):
         with node.connect() as connection:
             connection.exchange(node.sign("ListSecrets", {}, by=with_options(node.signer, secret_access_key="wrong")).render())
@@ -180,10 +182,10 @@ def test_strangers_are_summed_up(node):
         return [int(detail["InvalidSignatureException"]) for detail in details if "InvalidSignatureException" in detail]
 
     wait_for(lambda: sum(counts()) == 20, 60, "the sum")
-    assert len(counts()) <= time.monotonic() - began + 1
+    assert len(counts()) <= time.monotonic() - start_time + 1
 
 
-def test_a_web_identity_is_named_and_its_token_is_not(node, tmp_path):
+def test_web_identity_is_recorded_without_its_token(node, tmp_path):
     platform = Platform(node, tmp_path)
     platform.register()
     token = platform.provider.token()
@@ -191,15 +193,15 @@ def test_a_web_identity_is_named_and_its_token_is_not(node, tmp_path):
     [record] = records(node, "--action", "sts:AssumeRoleWithWebIdentity")
     assert record["userIdentity"]["userName"] == "system:serviceaccount:default:app"
     assert record["responseElements"]["credentials"] == {"accessKeyId": session["Credentials"]["AccessKeyId"]}
-    told_of = [record["responseElements"][member] for member in ("subjectFromWebIdentityToken", "provider", "audience")]
-    assert told_of == ["system:serviceaccount:default:app", platform.arn, "sts.amazonaws.com"]
-    of_role = node.client(service="cloudtrail").lookup_events(LookupAttributes=[{"AttributeKey": "ResourceName", "AttributeValue": platform.role}])
-    assert of_role["Events"][0]["EventName"] == "AssumeRoleWithWebIdentity"
+    identity_fields = [record["responseElements"][member] for member in ("subjectFromWebIdentityToken", "provider", "audience")]
+    assert identity_fields == ["system:serviceaccount:default:app", platform.arn, "sts.amazonaws.com"]
+    page = node.client(service="cloudtrail").lookup_events(LookupAttributes=[{"AttributeKey": "ResourceName", "AttributeValue": platform.role}])
+    assert page["Events"][0]["EventName"] == "AssumeRoleWithWebIdentity"
     assert_not_stored(node, token)
     assert [record["userIdentity"]["type"] for record in records(node, "--action", "SetProviderKeys")] == ["Operator"]
 
 
-def test_a_rotation_is_on_record_and_nothing_of_its_function(node, sm, secret, name):
+def test_rotation_is_audited_without_function_data(node, sm, secret, name):
     marker = new_name("")
     function = register(node, variables={"Name": marker})
     sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
@@ -208,8 +210,8 @@ def test_a_rotation_is_on_record_and_nothing_of_its_function(node, sm, secret, n
         Turn(node, function).work(marker).end()
     node.client(service="lambda").invoke(FunctionName=function, InvocationType="Event", Payload=json.dumps({"Name": marker}))
     awaited(node, "RotationSucceeded", "--secret", name)
-    acts = [record["eventName"] for record in records(node, "--secret", name) if record["eventType"] == "AwsServiceEvent"]
-    assert acts == ["RotationStarted", "RotationFailed", "RotationSucceeded"]
+    system_events = [record["eventName"] for record in records(node, "--secret", name) if record["eventType"] == "AwsServiceEvent"]
+    assert system_events == ["RotationStarted", "RotationFailed", "RotationSucceeded"]
     assert_not_stored(node, marker)
 
 
@@ -230,26 +232,26 @@ def test_both_regions_record_a_replication(tmp_path, name, value):
         regions.end()
 
 
-def test_lookup_events_shows_each_account_its_own(node, sm, secret, name):
-    [made] = told(node, "account", "create")
-    other = functools.partial(as_somebody, node, {"AccessKeyId": made["access_key_id"], "SecretAccessKey": made["secret_access_key"]})
+def test_lookup_events_shows_each_account_only_its_own_events(node, sm, secret, name):
+    [account] = told(node, "account", "create")
+    other = functools.partial(as_somebody, node, {"AccessKeyId": account["access_key_id"], "SecretAccessKey": account["secret_access_key"]})
     sm.describe_secret(SecretId=name)
     with pytest.raises(ClientError):
         other().get_secret_value(SecretId=secret["ARN"])
-    asked = {"LookupAttributes": [{"AttributeKey": "ResourceName", "AttributeValue": secret["ARN"]}]}
+    query = {"LookupAttributes": [{"AttributeKey": "ResourceName", "AttributeValue": secret["ARN"]}]}
     trail = node.client(service="cloudtrail")
-    events = trail.get_paginator("lookup_events").paginate(**asked, PaginationConfig={"PageSize": 2}).build_full_result()["Events"]
+    events = trail.get_paginator("lookup_events").paginate(**query, PaginationConfig={"PageSize": 2}).build_full_result()["Events"]
     seen = [(event["EventName"], event.get("Username")) for event in events]
     assert seen == [("GetSecretValue", None), ("DescribeSecret", "root"), ("CreateSecret", "root")]
     assert json.loads(events[0]["CloudTrailEvent"])["userIdentity"]["type"] == "AWSAccount"
-    assert [event["EventName"] for event in other("cloudtrail").lookup_events(**asked)["Events"]] == ["GetSecretValue"]
+    assert [event["EventName"] for event in other("cloudtrail").lookup_events(**query)["Events"]] == ["GetSecretValue"]
     assert trail.lookup_events(LookupAttributes=[{"AttributeKey": "EventId", "AttributeValue": events[1]["EventId"]}])["Events"] == [events[1]]
     for wrong, code in (({"NextToken": "x"}, "InvalidNextToken"), ({"StartTime": 9, "EndTime": 1}, "InvalidTimeRange")):
         with pytest.raises(ClientError, match=code):
             trail.lookup_events(**wrong)
 
 
-def test_the_last_refusal_is_explained(node, name):
+def test_access_explain_shows_the_last_denied_request(node, name):
     with pytest.raises(ClientError) as refused:
         user_clients(node, "secretsmanager:CreateSecret")().create_secret(Name=name, Tags=[{"Key": "a", "Value": "b"}])
     last = told(node, "access", "explain", "--last-denied")[0]["refusals"][0]
@@ -257,33 +259,33 @@ def test_the_last_refusal_is_explained(node, name):
     assert (last["answer"]["action"], last["answer"]["decision"]) == ("secretsmanager:TagResource", "implicit_deny")
 
 
-def test_a_refusal_within_a_batch_is_found(node, secret, name):
+def test_search_finds_a_denial_inside_a_batch(node, secret, name):
     user_clients(node, "secretsmanager:BatchGetSecretValue")().batch_get_secret_value(SecretIdList=[secret["ARN"]])
     [record] = records(node, "--secret", name, "--outcome", "denied")
     assert record["additionalEventData"]["denied"] == [secret["ARN"]]
 
 
-def test_a_value_in_the_wrong_place_is_not_kept(node, secret, name, value):
+def test_value_sent_in_the_wrong_member_is_not_stored(node, secret, name, value):
     node.call("PutResourcePolicy", {"SecretId": name, "ResourcePolicy": value})
     node.call("ListSecrets", {"Filters": [{"Key": "name", "Values": ["a"], "Value": value}]})
     assert_not_stored(node, value)
 
 
-def test_tail_follows(node, sm, secret, name, tmp_path):
-    shown = tmp_path / "shown"
-    with shown.open("w") as file, subprocess.Popen([node.binary, "audit", "tail", "--secret", name, "--data-dir", node.data], stdout=file) as tail:
+def test_tail_prints_existing_and_new_records(node, sm, secret, name, tmp_path):
+    output = tmp_path / "shown"
+    with output.open("w") as file, subprocess.Popen([node.binary, "audit", "tail", "--secret", name, "--data-dir", node.data], stdout=file) as tail:
         try:
-            wait_for(lambda: "CreateSecret" in shown.read_text(), 60, "the old record")
+            wait_for(lambda: "CreateSecret" in output.read_text(), 60, "the old record")
             sm.describe_secret(SecretId=name)
-            wait_for(lambda: "DescribeSecret" in shown.read_text(), 60, "the new record")
+            wait_for(lambda: "DescribeSecret" in output.read_text(), 60, "the new record")
         finally:
             tail.kill()
-    assert len(shown.read_text().splitlines()) == 2
+    assert len(output.read_text().splitlines()) == 2
 
 
-def test_bad_input_gets_a_sentence(node):
+def test_invalid_options_get_a_clear_error(node):
     for option in ("--since", "--outcome", "--limit", "--request-id"):
         assert "'soon'" in refusal(run(node, "audit", "search", option, "soon"))
     assert "'soon'" in refusal(conclave("check", "--data-dir", node.data, "--audit-keep-days", "soon"))
-    # The node follows the cluster's switch, so this needs no `audit: true` beside it.
+    # The node follows the cluster-wide audit switch, so this option does not require `audit: true`.
     assert conclave("check", "--data-dir", node.data, "--audit-keep-days", 7).returncode == 0

@@ -1,4 +1,4 @@
-"""A node shows a client certificate to a real rsyslog that checks names, and to a sink."""
+"""A node presents a client certificate to a real rsyslog that checks peer names, and to an HTTPS sink."""
 from __future__ import annotations
 
 import json
@@ -13,7 +13,7 @@ import pytest
 
 from support.audit import AUDITED, metrics, receiving
 from support.certificates import Authority
-from support.company import certify, free_port, key_of, listens
+from support.company import certify, free_port, is_listening, key_of
 from support.debian import unpacked
 from support.marks import LONG
 from support.operator import conclave, refusal
@@ -24,7 +24,7 @@ pytestmark = pytest.mark.about("audit")
 
 @contextmanager
 def rsyslog(folder: Path, root: Path, driver: str) -> Iterator[int]:
-    """Takes messages of node.test alone, and writes host name and text to `received`."""
+    """Runs an rsyslog that accepts only node.test and writes each message's host name and text to `received`."""
     programs = unpacked("rsyslog", "rsyslog-gnutls", "rsyslog-openssl", "libestr0", "libfastjson4")
     libraries = next(programs.glob("usr/lib/*/rsyslog/imtcp.so")).parents[1]
     certificate, port = certify(folder, "rsyslog", root, hosts=["127.0.0.1"]), free_port()
@@ -40,7 +40,7 @@ def rsyslog(folder: Path, root: Path, driver: str) -> Iterator[int]:
     command = [programs / "usr/sbin/rsyslogd", "-n", "-f", folder / "rsyslog.conf", "-i", folder / "pid", "-M", libraries / "rsyslog"]
     with subprocess.Popen(command, env={"LD_LIBRARY_PATH": str(libraries)}, stdin=subprocess.DEVNULL) as process:
         try:
-            wait_for(lambda: listens(port), 30, "rsyslog")
+            wait_for(lambda: is_listening(port), 30, "rsyslog")
             yield port
         finally:
             process.kill()
@@ -48,7 +48,7 @@ def rsyslog(folder: Path, root: Path, driver: str) -> Iterator[int]:
 
 @LONG
 @pytest.mark.parametrize("driver", ["gtls", pytest.param("ossl", marks=pytest.mark.real)])
-def test_rsyslog_takes_the_records_of_a_node_that_it_knows(make_node, tmp_path: Path, driver: str) -> None:
+def test_rsyslog_accepts_records_only_with_a_trusted_client_certificate(make_node, tmp_path: Path, driver: str) -> None:
     root, received = certify(tmp_path, "root"), tmp_path / "received"
     wrong = certify(tmp_path, "other", certify(tmp_path, "other-root"), hosts=["other.test"], usage="clientAuth")
     right = certify(tmp_path, "node", root, hosts=["node.test"], usage="clientAuth")
@@ -60,7 +60,7 @@ def test_rsyslog_takes_the_records_of_a_node_that_it_knows(make_node, tmp_path: 
         wait_for(lambda: "check that it accepts audit-certificate-file" in node.log_tail(100), 30, "the advice")
         assert not received.exists() and not (node.data / "audit" / "forwarded-syslog").exists()
 
-        # Renewed while the node runs.
+        # Replace the certificate while the node is running.
         shutil.copy(right, wrong)
         shutil.copy(key_of(right), key_of(wrong))
         wait_for(lambda: metrics(node)['conclave_audit_unforwarded_records{to="syslog"}'] == 0, 60, "the records", every=0.2)
@@ -68,7 +68,7 @@ def test_rsyslog_takes_the_records_of_a_node_that_it_knows(make_node, tmp_path: 
     assert (host, json.loads(text)["conclave"]["record"]) == ("node-1.eu-west-1", 1)
 
 
-def test_the_sink_is_shown_the_certificate(make_node, tmp_path: Path) -> None:
+def test_node_presents_its_client_certificate_to_the_sink(make_node, tmp_path: Path) -> None:
     authority, client = Authority(tmp_path), certify(tmp_path, "node", hosts=["node.test"], usage="clientAuth")
     (tmp_path / "header").write_text("Bearer word")
     with receiving(authority) as receiver:

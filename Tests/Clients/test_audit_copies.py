@@ -1,4 +1,4 @@
-"""The audit trail outlives its node: copies on the other nodes, searches in them, and repairs from them."""
+"""The audit trail survives its node: other nodes keep copies, which serve searches and repairs."""
 from __future__ import annotations
 
 import json
@@ -18,7 +18,7 @@ from support.waiting import wait_for
 pytestmark = pytest.mark.about("audit")
 
 
-def started(folder, count, *options):
+def audited_cluster(folder, count, *options):
     cluster = Cluster(folder, options=[*AUDITED, *options])
     try:
         yield cluster.start(count)
@@ -28,46 +28,46 @@ def started(folder, count, *options):
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    """Each test leaves it with three nodes, and without damage."""
-    yield from started(tmp_path_factory.mktemp("copies"), 3)
+    """Every test must leave the cluster with three nodes and an undamaged trail."""
+    yield from audited_cluster(tmp_path_factory.mktemp("copies"), 3)
 
 
 @pytest.fixture
 def pair(tmp_path):
-    yield from started(tmp_path, 2)
+    yield from audited_cluster(tmp_path, 2)
 
 
-def read_through(node):
-    """A new secret, read once. Returns its name and the id of the read."""
+def create_and_read_secret(node):
+    """Creates a secret and reads it once. Returns its name and the read's request ID."""
     name, client = new_name(), node.client()
     client.create_secret(Name=name, SecretString="x")
     return name, client.get_secret_value(SecretId=name)["ResponseMetadata"]["RequestId"]
 
 
-def copies_of(cluster, node):
+def copy_folders(cluster, node):
     folder = f"node-{cluster.number(node)}"
     return [other.data / "audit-copies" / folder for other in cluster.nodes if other is not node]
 
 
-def file_with(folder, name):
+def file_containing(folder, name):
     return next((file for file in folder.glob("*.records") if name.encode() in file.read_bytes()), None)
 
 
 def wait_until_copied(cluster, node, name):
-    folders = copies_of(cluster, node)
-    wait_for(lambda: all(file_with(folder, name) for folder in folders), 10, "the copies", every=0.1)
+    folders = copy_folders(cluster, node)
+    wait_for(lambda: all(file_containing(folder, name) for folder in folders), 10, "the copies", every=0.1)
     wait_for(lambda: metrics(node)["conclave_audit_uncopied_records"] == 0, 10, "the last record's copy", every=0.1)
 
 
-def spoil(file, name):
-    """Changes one byte of the first record that has the name. Returns what the file holds then."""
+def corrupt_record(file, name):
+    """Changes one byte of the first record that contains `name`. Returns the file's new content."""
     with file.open("r+b") as opened:
         opened.seek(file.read_bytes().index(name.encode()))
         opened.write(b"#")
     return file.read_bytes().rstrip(b"\0")
 
 
-def reads(done):
+def request_ids(done):
     return [json.loads(line)["requestID"] for line in done.stdout.splitlines()]
 
 
@@ -97,12 +97,12 @@ def is_intact(node):
 
 
 @LONG
-def test_a_damaged_file_is_restored_in_both_directions(cluster):
+def test_repair_restores_a_damaged_original_and_a_damaged_copy(cluster):
     source, holder, _ = cluster.nodes
-    name, request = read_through(source)
+    name, request = create_and_read_secret(source)
     wait_until_copied(cluster, source, name)
-    original, copy = file_with(source.data / "audit", name), file_with(copies_of(cluster, source)[0], name)
-    damaged = spoil(original, name), spoil(copy, name)
+    original, copy = file_containing(source.data / "audit", name), file_containing(copy_folders(cluster, source)[0], name)
+    damaged = corrupt_record(original, name), corrupt_record(copy, name)
     done = conclave("audit", "verify", "--data-dir", holder.data)
     assert done.returncode == 1 and f"audit/{original.name}" in done.stdout and f"audit-copies/node-1/{copy.name}" in done.stdout
     assert [it["state"] for it in verdicts(holder)[0]["copies"]] == ["damaged", "intact"]
@@ -111,30 +111,30 @@ def test_a_damaged_file_is_restored_in_both_directions(cluster):
         status, [outcome] = repair(node)
         assert (status, outcome["state"], outcome["node"]) == (0, "restored", 1)
         # The repair closes the file, which may be compressed before it is replaced.
-        beginnings = {f"{file.stem}.records.damaged": content, f"{file.stem}.packed.damaged": b"conclave-packed2"}
-        assert file.with_name(outcome["kept_as"]).read_bytes().startswith(beginnings[outcome["kept_as"]])
-    later, _ = read_through(source)
+        prefixes = {f"{file.stem}.records.damaged": content, f"{file.stem}.packed.damaged": b"conclave-packed2"}
+        assert file.with_name(outcome["kept_as"]).read_bytes().startswith(prefixes[outcome["kept_as"]])
+    later, _ = create_and_read_secret(source)
     assert is_intact(source) and repair(source) == (0, [])
-    assert len(records(holder, "--secret", name)) == 2 and reads(search(holder, name)) == [request] and reads(search(holder, later))
+    assert len(records(holder, "--secret", name)) == 2 and request_ids(search(holder, name)) == [request] and request_ids(search(holder, later))
     assert len(records(holder, "--action", "RepairAuditTrail", "--outcome", "ok")) == 2
 
-    # Copies are compressed like originals, and stand in for a file that is missing.
+    # Copies are compressed like originals, and searches use them when the original is missing.
     wait_until_packed(original.parent, copy.parent)
     original.with_suffix(".packed").unlink()
     copy.with_suffix(".packed").write_bytes(b"nothing")
-    assert reads(search(holder, name)) == [request] and not is_intact(source)
+    assert request_ids(search(holder, name)) == [request] and not is_intact(source)
     wait_for_finding(holder, "audit-copy-damaged", "node 2")
     assert [repair(node)[0] for node in (source, holder)] == [0, 0] and is_intact(source)
     wait_for_no_finding(holder, "audit-copy-damaged", "node 2")
 
 
 @LONG
-def test_damage_without_a_good_copy_stays_until_it_is_accepted(cluster):
+def test_damage_without_an_intact_copy_remains_until_accepted(cluster):
     source = cluster.nodes[1]
-    name, _ = read_through(source)
+    name, _ = create_and_read_secret(source)
     wait_until_copied(cluster, source, name)
-    for folder in (source.data / "audit", *copies_of(cluster, source)):
-        spoil(file_with(folder, name), name)
+    for folder in (source.data / "audit", *copy_folders(cluster, source)):
+        corrupt_record(file_containing(folder, name), name)
     status, [outcome] = repair(source)
     assert (status, outcome["state"]) == (1, "damaged") and "no node that answers has a good copy" in outcome["reason"]
     assert not list((source.data / "audit").glob("*.damaged"))
@@ -142,19 +142,19 @@ def test_damage_without_a_good_copy_stays_until_it_is_accepted(cluster):
     assert verdicts(source)[1]["accepted"] == [outcome["first_record"]] and records(source, "--action", "AuditLossAccepted")
     for command in ("search", "export"):
         done = search(source, name, command)
-        assert (done.returncode, reads(done)) == (0, []) and "an operator has accepted" in done.stderr
+        assert (done.returncode, request_ids(done)) == (0, []) and "an operator has accepted" in done.stderr
     wait_for(lambda: is_intact(source), 30, "the copies to get that record", every=0.5)
 
 
 @pytest.mark.parametrize("loss", ["the end of a file", "the whole disk"])
 @LONG
-def test_a_node_that_loses_records_cannot_make_the_others_forget(cluster, loss):
+def test_copies_keep_records_that_their_node_has_lost(cluster, loss):
     other, _, source = cluster.nodes
-    kept, kept_request = read_through(source)
-    name, request = read_through(source)
+    kept, kept_request = create_and_read_secret(source)
+    name, request = create_and_read_secret(source)
     wait_until_copied(cluster, source, name)
     wait_until_anchored(source)
-    file = file_with(source.data / "audit", name)
+    file = file_containing(source.data / "audit", name)
 
     def lose():
         if loss == "the whole disk":
@@ -163,10 +163,10 @@ def test_a_node_that_loses_records_cannot_make_the_others_forget(cluster, loss):
             file.write_bytes(file.read_bytes().partition(name.encode())[0])
 
     restart(cluster, source, change=lose)
-    later, later_request = read_through(source)
+    later, later_request = create_and_read_secret(source)
     wait_until_copied(cluster, source, later)
     for command in ("search", "export"):
-        assert [reads(search(other, it, command)) for it in (kept, name, later)] == [[kept_request], [request], [later_request]]
+        assert [request_ids(search(other, it, command)) for it in (kept, name, later)] == [[kept_request], [request], [later_request]]
     events = [record["eventID"] for record in records(other)]
     assert len(events) == len(set(events))
     wait_for(lambda: verdicts(other)[2]["state"] == "damaged", 30, "the loss to be anchored", every=0.3)
@@ -174,8 +174,8 @@ def test_a_node_that_loses_records_cannot_make_the_others_forget(cluster, loss):
     status, outcomes = repair(source)
     assert status == 0 and {it["state"] for it in outcomes} == {"accepted"} and is_intact(other)
 
-    # The good file that begins with the number of the loss is checked as ever.
-    wait_until_copied(cluster, source, read_through(source)[0])
+    # The intact file that starts at the first lost record's number is still verified.
+    wait_until_copied(cluster, source, create_and_read_secret(source)[0])
     wait_until_packed(file.parent)
     [good] = file.parent.glob(f"{outcomes[-1]['first_record']:016}.packed")
     good.rename(source.data / "away")
@@ -183,40 +183,40 @@ def test_a_node_that_loses_records_cannot_make_the_others_forget(cluster, loss):
     (source.data / "away").rename(good)
 
 
-def test_a_lost_nodes_records_outlive_it_and_all_their_holders(cluster):
+def test_records_survive_the_loss_of_their_node_and_removal_of_all_copy_holders(cluster):
     first, second, lost = cluster.nodes
-    name, request = read_through(lost)
+    name, request = create_and_read_secret(lost)
     wait_until_copied(cluster, lost, name)
     told(first, "operator", "rotate-keys")
     lost.kill()
     shutil.rmtree(lost.data)
 
-    # As long as it is a member, the answer is incomplete.
+    # While the lost node is still a member, search results are marked as incomplete.
     done = search(first, name)
-    assert (done.returncode, reads(done)) == (2, [request])
+    assert (done.returncode, request_ids(done)) == (2, [request])
     assert "Records of node 3 may be missing: it does not answer, and the copy of its trail ends with record " in done.stderr
     cluster.join([first.peer_address])
     done = run(first, "cluster", "replace", "--node", 3, "--with", 4)
     assert done.returncode == 0 and "Node 3 cannot hand over its audit trail. The copy of its records ends with record" in done.stderr
     cluster.nodes.remove(lost)
     done = search(first, name)
-    assert (done.returncode, reads(done)) == (0, [request]) and "Node 3 was removed at" in done.stderr
+    assert (done.returncode, request_ids(done)) == (0, [request]) and "Node 3 was removed at" in done.stderr
     assert "Node 3" not in search(first, name, "search", "--until", "2020-01-01").stderr
 
-    # A node that runs hands over its last second, and the copies that only it has.
+    # A running node that is removed hands over its newest records and the copies that only it holds.
     for old in (first, second):
         cluster.join()
         cluster.wait_until_healthy()
         number, asked = cluster.number(old), cluster.nodes[-1]
-        last, last_request = read_through(old)
+        last, last_request = create_and_read_secret(old)
         done = run(asked, "cluster", "remove", "--node", number)
         assert (done.returncode, done.stderr) == (0, "")
         old.end()
         cluster.nodes.remove(old)
-        assert reads(search(asked, last)) == [last_request]
+        assert request_ids(search(asked, last)) == [last_request]
 
     node = cluster.nodes[-1]
-    assert reads(search(node, name, "export")) == [request]
+    assert request_ids(search(node, name, "export")) == [request]
     [usage] = told(node, "secret", "usage", name)[0]["secrets"]
     assert [reading["reads"] for reading in usage["readings"]] == [1]
     asked = [{"AttributeKey": "ResourceName", "AttributeValue": name}]
@@ -226,35 +226,35 @@ def test_a_lost_nodes_records_outlive_it_and_all_their_holders(cluster):
 
 
 @LONG
-def test_copies_have_a_limit_of_their_own_and_a_failure_to_copy_fails_no_call(pair):
+def test_copies_have_their_own_size_limit_and_copy_failures_fail_no_call(pair):
     source, holder = pair.nodes
-    name, request = read_through(source)
+    name, request = create_and_read_secret(source)
     restart(pair, source)
-    [folder] = copies_of(pair, source)
+    [folder] = copy_folders(pair, source)
     wait_for(lambda: metrics(holder)["conclave_audit_copy_bytes"], 60, "the compression", every=0.2)
     restart(pair, holder, "--audit-copy-keep-bytes", "1")
     [deletion] = awaited(holder, "AuditCopiesDeleted")[:1]
     assert deletion["additionalEventData"]["reason"] == "size"
     wait_for(lambda: not list(folder.glob("*.packed")), 30, "the deletion")
-    assert reads(search(holder, name)) == [request] and is_intact(holder)
+    assert request_ids(search(holder, name)) == [request] and is_intact(holder)
 
-    # No file can be made where a file stands in the place of the folder.
+    # Replace the folder with a regular file, so that no copy can be created.
     folder.parent.rename(holder.data / "away")
     folder.parent.write_text("")
-    name, request = read_through(source)
+    name, request = create_and_read_secret(source)
     wait_for_finding(holder, "audit-copy-failing", "node 2")
     wait_for_finding(source, "audit-not-copied", "node 1")
     assert metrics(holder)["conclave_audit_copy_failing"] == 1 and metrics(source)["conclave_audit_uncopied_records"] > 0
-    assert read_through(holder) and read_through(source)
+    assert create_and_read_secret(holder) and create_and_read_secret(source)
     folder.parent.unlink()
     (holder.data / "away").rename(folder.parent)
     wait_for_no_finding(holder, "audit-copy-failing", "node 2")
     wait_for_no_finding(source, "audit-not-copied", "node 1")
     assert not [finding for finding in warnings(source) if finding["code"].startswith("audit")] and is_intact(holder)
 
-    # A removal says what it could not save.
+    # Removing a node reports the records that could not be copied.
     restart(pair, holder, "--audit-copy-keep-bytes", "0")
-    read_through(source)
+    create_and_read_secret(source)
     done = run(holder, "cluster", "remove", "--node", 1)
     assert done.returncode == 0 and "No other node could copy the audit records" in done.stderr
     assert re.search(r"[Aa]t least \d+ (records|later ones) are missing", search(holder, name).stderr)  # The holder may have a partial copy.

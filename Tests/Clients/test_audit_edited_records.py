@@ -1,4 +1,6 @@
-"""Answers from the audit trail are verified: a sound copy replaces an edited record, and without one the answer is marked as incomplete."""
+"""Audit query results are verified: an intact copy replaces an edited record, and without a copy the result is marked
+as incomplete.
+"""
 from __future__ import annotations
 
 import json
@@ -11,19 +13,19 @@ from support.identities import as_somebody, document
 from support.marks import LONG
 from support.node import with_options
 from support.operator import conclave
-from test_audit_copies import copies_of, file_with, reads, restart, started, wait_until_copied, wait_until_packed
+from test_audit_copies import audited_cluster, copy_folders, file_containing, request_ids, restart, wait_until_copied, wait_until_packed
 
 pytestmark = pytest.mark.about("audit")
 
-# Of equal length, so that the edit keeps the record's frame intact.
+# The names have equal lengths, so that the edit keeps the record's frame intact.
 TRUE_NAME, FORGED_NAME = "mallory", "charlie"
-READS = ("--action", "GetSecretValue")
+READ_FILTER = ("--action", "GetSecretValue")
 INCOMPLETE = "Records of node 1 may be missing: some are damaged"
 
 
 def forge(folder, secret):
-    """Replaces the reader's name in the open file, in the record of the read."""
-    file = file_with(folder, secret)
+    """Replaces the reader's name in the record of the read, in the uncompressed audit file."""
+    file = file_containing(folder, secret)
     content, start = file.read_bytes(), 32
     while length := int.from_bytes(content[start:start + 4], "big"):
         frame = content[start:start + length + 21]
@@ -38,8 +40,10 @@ def forge(folder, secret):
 
 @pytest.fixture(scope="module")
 def trail(tmp_path_factory):
-    """Two nodes. Node 1 has recorded two reads, and the first is edited in its own file. The tests run in order, and add damage."""
-    for cluster in started(tmp_path_factory.mktemp("edited"), 2):
+    """Two nodes. Node 1 has recorded two reads, and the first is edited in node 1's own file. The tests run in order
+    and add more damage.
+    """
+    for cluster in audited_cluster(tmp_path_factory.mktemp("edited"), 2):
         source, holder = cluster.nodes
         iam = source.client(service="iam")
         reader = iam.create_user(UserName=TRUE_NAME)["User"]["Arn"]
@@ -62,7 +66,7 @@ def call(node, service, target, members):
 
 
 def lookup_events(node, key, value):
-    """By hand, since SDKs drop `MissingNodes`."""
+    """Calls LookupEvents without an SDK, since SDKs drop `MissingNodes`."""
     page = call(node, "cloudtrail", "CloudTrail_20131101.LookupEvents", {"LookupAttributes": [{"AttributeKey": key, "AttributeValue": value}]})
     assert "NextToken" not in page
     return [json.loads(event["CloudTrailEvent"])["requestID"] for event in page["Events"]], page.get("MissingNodes")
@@ -73,15 +77,15 @@ def usage(node):
     return done.returncode, json.loads(done.stdout)["secrets"][0]["readers"]
 
 
-def test_the_usage_of_a_secret_names_the_true_reader(trail):
+def test_secret_usage_reports_the_real_reader(trail):
     assert usage(trail.source) == (0, [trail.reader])
 
 
 @pytest.mark.parametrize("command", ["search", "export"], ids=["newest first", "oldest first"])
-def test_a_search_finds_the_record_by_its_true_name_only(trail, command):
+def test_search_matches_the_real_name_not_the_forged_one(trail, command):
     for name, expected in ((TRUE_NAME, [trail.edited]), (FORGED_NAME, [])):
-        done = run(trail.holder, "audit", command, "--principal", name, *READS)
-        assert (done.returncode, done.stderr, reads(done)) == (0, "", expected)
+        done = run(trail.holder, "audit", command, "--principal", name, *READ_FILTER)
+        assert (done.returncode, done.stderr, request_ids(done)) == (0, "", expected)
 
 
 def test_a_remote_export_has_every_record_once(trail):
@@ -93,19 +97,19 @@ def test_a_remote_export_has_every_record_once(trail):
 
 
 @pytest.mark.parametrize("order", ["newest", "oldest"])
-def test_pages_of_one_record_cross_the_damage(trail, order):
-    question, found = {"action": "GetSecretValue", "order": order, "limit": 1}, []
+def test_paging_continues_past_the_edited_record(trail, order):
+    query, found = {"action": "GetSecretValue", "order": order, "limit": 1}, []
     while True:
-        page = call(trail.holder, "conclave", "Conclave.SearchAuditRecords", question)
+        page = call(trail.holder, "conclave", "Conclave.SearchAuditRecords", query)
         found += page["records"]
         assert not page["gaps"]["missing"]
         if "next_token" not in page:
             break
-        question["next_token"] = page["next_token"]
+        query["next_token"] = page["next_token"]
     assert [TRUE_NAME in json.dumps(record) for record in found] == [order == "oldest", order == "newest"]
 
 
-def test_lookup_events_gives_the_true_record(trail):
+def test_lookup_events_returns_the_original_record(trail):
     assert lookup_events(trail.source, "Username", TRUE_NAME) == ([trail.edited], None)
     assert lookup_events(trail.holder, "Username", FORGED_NAME) == ([], None)
     assert lookup_events(trail.holder, "EventName", "GetSecretValue") == ([trail.sound, trail.edited], None)
@@ -114,20 +118,20 @@ def test_lookup_events_gives_the_true_record(trail):
 def assert_answers_are_incomplete(trail):
     for command in ("search", "export"):
         for options, expected in ((("--principal", TRUE_NAME), []), (("--principal", FORGED_NAME), []), ((), [trail.sound])):
-            done = run(trail.holder, "audit", command, *READS, *options)
-            assert (done.returncode, reads(done)) == (2, expected) and INCOMPLETE in done.stderr, (command, options, done.stderr)
+            done = run(trail.holder, "audit", command, *READ_FILTER, *options)
+            assert (done.returncode, request_ids(done)) == (2, expected) and INCOMPLETE in done.stderr, (command, options, done.stderr)
     assert usage(trail.source) == (2, [])
     assert lookup_events(trail.source, "Username", TRUE_NAME) == ([], [1])
 
 
-def test_without_a_sound_copy_every_answer_is_incomplete(trail):
-    forge(*copies_of(trail.cluster, trail.source), "edited-read")
+def test_results_are_incomplete_without_an_intact_copy(trail):
+    forge(*copy_folders(trail.cluster, trail.source), "edited-read")
     assert_answers_are_incomplete(trail)
 
 
 @LONG
 def test_compression_does_not_hide_the_damage(trail):
-    """A compressed file has a summary, by which searches skip it."""
+    """A compressed file has a summary, which searches use to decide whether to skip the file."""
     restart(trail.cluster, trail.source)
-    wait_until_packed(trail.source.data / "audit", *copies_of(trail.cluster, trail.source))
+    wait_until_packed(trail.source.data / "audit", *copy_folders(trail.cluster, trail.source))
     assert_answers_are_incomplete(trail)

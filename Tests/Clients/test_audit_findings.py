@@ -1,4 +1,4 @@
-"""Each fault of the audit trail is a finding, which ends when its advice is followed."""
+"""Each audit trail fault raises a finding, which clears once its advice is followed."""
 from __future__ import annotations
 
 import os
@@ -17,11 +17,11 @@ from support.waiting import wait_for
 pytestmark = pytest.mark.about("audit")
 
 
-def test_a_trail_that_cannot_be_written(make_node):
+def test_unwritable_trail_raises_a_finding(make_node):
     node = make_node(options=WATCHED).start()
     obstacle = node.data / "audit" / "next"
     obstacle.mkdir()
-    # The node leaves a file whose length has changed, and cannot begin the next.
+    # The node abandons a file whose length has changed, and cannot create the next one.
     os.truncate(max((node.data / "audit").glob("*.records")), 5 << 20)
     wait_for(lambda: node.call("ListSecrets", {}).status == 503, 30, "a refusal", every=0.2)
     finding = wait_for_finding(node, "audit-failing", "node 1")
@@ -32,7 +32,7 @@ def test_a_trail_that_cannot_be_written(make_node):
 
 
 @LONG
-def test_a_receiver_that_refuses_the_records(make_node, tmp_path):
+def test_sink_that_rejects_records_raises_a_finding(make_node, tmp_path):
     authority, header = Authority(tmp_path), tmp_path / "header"
     header.write_text("Bearer wrong\n")
     with receiving(authority) as receiver:
@@ -48,7 +48,7 @@ def test_a_receiver_that_refuses_the_records(make_node, tmp_path):
 
 
 @LONG
-def test_damage_is_found_unasked_and_by_those_who_meet_it(tmp_path, request):
+def test_damage_is_detected_automatically_and_by_verify_and_export(tmp_path, request):
     cluster = Cluster(tmp_path, options=WATCHED)
     request.addfinalizer(cluster.end)
     first, second, _ = cluster.start().nodes
@@ -61,7 +61,7 @@ def test_damage_is_found_unasked_and_by_those_who_meet_it(tmp_path, request):
         second.start(same_port=True)
         cluster.wait_until_healthy()
 
-    def spoil():
+    def corrupt_oldest_file():
         with min(folder.glob("*.packed")).open("r+b") as file:
             file.write(bytes(16))
 
@@ -75,22 +75,22 @@ def test_damage_is_found_unasked_and_by_those_who_meet_it(tmp_path, request):
     restart()
     wait_for(lambda: len(list(folder.glob("*.records"))) == 1, 30, "the compression")
     assert not shown(first, "audit-damaged")
-    # It is not the newest file, which a start reads anyway.
-    restart(spoil)
+    # The damaged file is not the newest one, which startup reads anyway.
+    restart(corrupt_oldest_file)
     wait_for_finding(first, "audit-damaged", "node 2", seen_by=[second])
     elsewhere = run(first, "audit", "repair")
     assert elsewhere.returncode == 0 and "Audit files of node 2 are damaged" in elsewhere.stderr
     repair()
     for command in ("verify", "export"):
-        spoil()
+        corrupt_oldest_file()
         run(first, "audit", command)
         repair()
 
 
-def test_a_search_knows_every_event_that_the_manual_lists():
+def test_search_knows_every_event_listed_in_the_manual():
     root = Path(__file__).parents[2]
     section = (root / "docs/run/audit.md").read_text().split("\n## What is on record\n")[1].split("\n#")[0]
     rows = "\n".join(line for line in section.splitlines() if line.startswith("|"))
     listed = set(re.findall(r"`((?:[A-Z][a-z]+){2,})`", rows))
-    known = set(re.findall(r'"(\w+)"', (root / "Sources/Capabilities/Audit/Looks/KnownActions.swift").read_text()))
+    known = set(re.findall(r'"(\w+)"', (root / "Sources/Capabilities/Audit/Queries/KnownActions.swift").read_text()))
     assert listed and not listed - known

@@ -1,4 +1,4 @@
-"""Nobody blinds or flushes the audit trail: not by padding, not by refused calls, not by a damaged byte or a proxy before syslog."""
+"""Audit records cannot be hidden or evicted by padding, denied calls, a corrupt byte or a proxy in front of syslog."""
 from __future__ import annotations
 
 import json
@@ -20,12 +20,12 @@ pytestmark = pytest.mark.about("audit")
 
 @pytest.fixture
 def audited(make_node):
-    """A node that is not started yet."""
+    """A node that has not been started."""
     return make_node(options=AUDITED, log_level="info")
 
 
 @pytest.mark.parametrize("place", [2, *long_cases(40, -5, -1)], ids=["length", "text", "link", "end"])
-def test_records_behind_a_damaged_byte_outlive_a_restart(audited, place):
+def test_records_after_a_corrupt_byte_survive_a_restart(audited, place):
     client = audited.start().client()
     client.list_secrets()
     client.create_secret(Name="behind")
@@ -44,22 +44,22 @@ def test_records_behind_a_damaged_byte_outlive_a_restart(audited, place):
     done = run(audited, "audit", "export")
     numbers = [json.loads(line)["conclave"]["record"] for line in done.stdout.splitlines()]
     assert numbers == [other for other in range(1, numbers[-1] + 1) if other != number]
-    behind = run(audited, "audit", "export", "--secret", "behind")
-    assert len(behind.stdout.splitlines()) == 1 and "is damaged" in audited.log_tail(100)
-    for incomplete in (done, behind, run(audited, "audit", "cost")):
+    later_export = run(audited, "audit", "export", "--secret", "behind")
+    assert len(later_export.stdout.splitlines()) == 1 and "is damaged" in audited.log_tail(100)
+    for incomplete in (done, later_export, run(audited, "audit", "cost")):
         assert incomplete.returncode == 2 and "Records of node 1 may be missing: some are damaged" in incomplete.stderr, incomplete.args
     assert [finding["record"] for finding in verdicts(audited)[0]["findings"]] == [number]
 
 
 @pytest.mark.parametrize("delay", [0.1, 3], ids=["at once", "after its retries"])
 @LONG
-def test_a_proxy_without_a_server_behind_it_gets_the_records_again(audited, tmp_path, delay):
+def test_records_are_resent_if_the_syslog_proxy_has_no_backend(audited, tmp_path, delay):
     authority = Authority(tmp_path)
     with receiving(authority) as receiver:
         dropped = []
 
         def drop(request, _):
-            # As HAProxy: the handshake succeeds, the bytes are taken, and the end is orderly.
+            # Behaves like HAProxy: completes the handshake, accepts the bytes and closes cleanly.
             with receiver.context.wrap_socket(request, server_side=True) as connection:
                 connection.settimeout(delay)
                 end = time.monotonic() + delay
@@ -82,7 +82,7 @@ def test_a_proxy_without_a_server_behind_it_gets_the_records_again(audited, tmp_
         wait_for(lambda: any(record["conclave"]["record"] == 1 for record in receiver.logged), 60, "the first record")
 
 
-def test_a_padded_policy_is_on_record(audited):
+def test_padded_policy_is_recorded_without_its_padding(audited):
     iam = audited.start().client(service="iam")
     iam.create_user(UserName="padded")
     statement = {"Effect": "Allow", "Action": "*", "Resource": "*", "Condition": {"StringNotEquals": {"aws:UserAgent": 'two  "blanks'}}}
@@ -93,14 +93,14 @@ def test_a_padded_policy_is_on_record(audited):
     assert [json.loads(text) for text in recorded] == [json.loads(document)] * 2 and max(map(len, recorded)) < 200
 
 
-def test_the_longest_tags_are_on_record(audited):
+def test_maximum_size_tags_are_recorded(audited):
     tags = [{"Key": f"{number:02}" + "\u6f22" * 126, "Value": "\u5b57" * 256} for number in range(50)]
     audited.start().client().create_secret(Name="tagged", Tags=tags)
     assert len(records(audited, "--action", "CreateSecret")[0]["requestParameters"]["tags"]) == 50
 
 
 @LONG
-def test_refused_calls_are_small_on_record_and_counted_beyond_a_share(audited):
+def test_denied_calls_get_small_records_and_are_only_counted_over_quota(audited):
     audited.start(options=["--audit-keep-bytes", str(4 << 20)]).client().create_secret(Name="early")
     outsider = neighbour(audited)
     flooder, colleague = user(audited, of=outsider), user(audited, of=outsider)
@@ -113,22 +113,22 @@ def test_refused_calls_are_small_on_record_and_counted_beyond_a_share(audited):
     def counted():
         return sum(int(record["additionalEventData"]["count"]) for record in awaited(audited, "RefusedRequests"))
 
-    whole = records(audited, "--action", "GetPolicy")
-    assert 0 < len(whole) < count / 2 and max(len(json.dumps(record, ensure_ascii=False).encode()) for record in whole) < 3_500
-    wait_for(lambda: counted() + len(whole) == count, 60, "every refusal to be counted", every=0.3)
-    assert metrics(audited)["conclave_audit_counted_calls_total"] == count - len(whole)
+    full_records = records(audited, "--action", "GetPolicy")
+    assert 0 < len(full_records) < count / 2 and max(len(json.dumps(record, ensure_ascii=False).encode()) for record in full_records) < 3_500
+    wait_for(lambda: counted() + len(full_records) == count, 60, "every refusal to be counted", every=0.3)
+    assert metrics(audited)["conclave_audit_counted_calls_total"] == count - len(full_records)
     summary = awaited(audited, "RefusedRequests", "--principal", flooder.arn)[0]
     assert summary["recipientAccountId"] == flooder.arn.split(":")[4] and "GetPolicy AccessDenied" in summary["additionalEventData"]["calls"]
 
-    # A call that needs no right is no way around the share.
+    # Calls that need no permission do not bypass the caller's quota of records.
     sts = as_somebody(audited, flooder.credentials, "sts")
     for _ in range(20):
         sts.get_caller_identity()
     assert len(records(audited, "--action", "GetCallerIdentity", "--principal", flooder.arn)) < 10
-    # The account whose secret is asked for still hears of it.
+    # The account that owns the requested secret still gets a record.
     assert outcome(flooder.sm.get_secret_value, SecretId=audited.arn("x" * 500 + "-AbCdEf")) == "AccessDeniedException"
-    asked = [{"AttributeKey": "EventName", "AttributeValue": "RefusedRequests"}]
-    wait_for(lambda: audited.client(service="cloudtrail").lookup_events(LookupAttributes=asked)["Events"], 60, "the record", every=0.3)
-    # Others are not hidden by it.
+    attributes = [{"AttributeKey": "EventName", "AttributeValue": "RefusedRequests"}]
+    wait_for(lambda: audited.client(service="cloudtrail").lookup_events(LookupAttributes=attributes)["Events"], 60, "the record", every=0.3)
+    # The flood does not hide other callers' records.
     assert outcome(as_somebody(audited, colleague.credentials).list_secrets) == "AccessDeniedException"
     assert len(records(audited, "--action", "ListSecrets", "--outcome", "denied")) == len(records(audited, "--secret", "early")) == 1

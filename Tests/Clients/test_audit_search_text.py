@@ -1,4 +1,4 @@
-"""Search text may be a leaked value, so no audit record has it."""
+"""Search text may be a leaked secret value, so audit records never contain it."""
 from __future__ import annotations
 
 import json
@@ -13,7 +13,7 @@ from support.operator import conclave
 
 pytestmark = pytest.mark.about("audit", "secretsmanager", "parameterstore")
 
-# Valid everywhere, with characters that filters refuse, and longer than any limit.
+# One text that is always valid, one with characters that filters reject, and one that exceeds every length limit.
 TEXTS = [MARKER, f"{MARKER}$%&", MARKER * 100]
 SEARCHES = {
     "SearchSecrets": ("conclave", lambda text: {"Text": text}),

@@ -1,4 +1,4 @@
-"""The audit trail is on in a new cluster, and `conclave audit on` and `off` switch all nodes."""
+"""The audit trail is on in a new cluster, and `conclave audit on` and `off` apply to all nodes."""
 from __future__ import annotations
 
 import json
@@ -15,7 +15,7 @@ from support.findings import WATCHED, follow, shown, wait_for_finding, wait_for_
 from support.marks import LONG
 from support.node import Node, new_name, new_token, new_value
 from support.operator import conclave
-from support.release import LEFT, unpack
+from support.release import FIXTURES, unpack
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("audit")
@@ -25,17 +25,17 @@ STALE = [("x-conclave-consistency", "stale")]
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    """No node has the setting `audit`. Each test leaves the trail on."""
-    made = Cluster(tmp_path_factory.mktemp("switch"), options=WATCHED)
+    """No node sets `audit` itself. Every test must leave the trail on."""
+    new_cluster = Cluster(tmp_path_factory.mktemp("switch"), options=WATCHED)
     try:
-        made.start().client().create_secret(Name="s", SecretString=new_value())
-        yield made
+        new_cluster.start().client().create_secret(Name="s", SecretString=new_value())
+        yield new_cluster
     finally:
-        made.end()
+        new_cluster.end()
 
 
 def switch(node, position):
-    """What became of each node, by its number."""
+    """Switches auditing "on" or "off". Returns (state, is recording) by node number."""
     [report] = told(node, "audit", position)
     assert report["on"] == (position == "on")
     return {member["node"]: (member["state"], member.get("recording")) for member in report["nodes"]}
@@ -47,15 +47,16 @@ def read(node, **options):
     return answer.headers["x-amzn-requestid"]
 
 
-def by_request(node):
+def records_by_request_id(node):
     return {record["requestID"]: record for record in records(node)}
 
 
 def chain(node, number):
+    # The node's audit records, in the order of its hash chain.
     return sorted((record for record in records(node) if record["conclave"]["node"] == number), key=lambda record: record["conclave"]["record"])
 
 
-def last_stop(node, number):
+def last_stop_logging_data(node, number):
     return [record for record in chain(node, number) if record["eventName"] == "StopLogging"][-1]["additionalEventData"]
 
 
@@ -71,14 +72,14 @@ def paused(*nodes):
 
 
 @LONG
-def test_the_first_call_of_each_node_is_on_record(cluster):
-    # A node that starts is asked for one password.
+def test_first_call_to_each_node_is_audited(cluster):
+    # The test harness calls GetRandomPassword once on each node that it starts.
     assert sorted(record["conclave"]["node"] for record in records(cluster.nodes[0], "--action", "GetRandomPassword")) == [1, 2, 3]
     assert not shown(cluster.nodes[0], "audit-off")
 
 
 @LONG
-def test_a_search_without_a_match_hints_at_the_given_filters_only(cluster):
+def test_empty_search_gives_hints_only_for_the_filters_used(cluster):
     def search(*options):
         done = conclave("audit", "search", "--data-dir", cluster.nodes[0].data, *options)
         assert done.returncode == 0, done.stderr
@@ -95,25 +96,25 @@ def test_a_search_without_a_match_hints_at_the_given_filters_only(cluster):
     assert search("--until", "1w") == "No record matches.\n"
 
 
-def test_all_nodes_follow_the_switch_and_both_changes_are_on_record(cluster):
+def test_switch_applies_to_all_nodes_and_is_audited(cluster):
     first, second, _ = cluster.nodes
     before = [read(node) for node in cluster.nodes]
     assert switch(second, "off") == dict.fromkeys((1, 2, 3), ("follows", False))
     finding = wait_for_finding(first, "audit-off", "cluster")
-    # By now the day's first read is stored, so each node remembers its answer.
+    # By now today's last-accessed date is stored, so each node caches its response.
     meanwhile = [read(node) for node in cluster.nodes * 3]
     first.client().create_secret(Name="unrecorded")
     # Changes from before the switch, such as a seal's registration, may still follow these records.
     assert [it["eventName"] for it in chain(first, 2) if it["eventName"] in ("SwitchAuditOff", "StopLogging")] == ["SwitchAuditOff", "StopLogging"]
     for number, node in enumerate(cluster.nodes, 1):
-        assert last_stop(first, number)["switchedOffBy"].endswith(" on node 2")
+        assert last_stop_logging_data(first, number)["switchedOffBy"].endswith(" on node 2")
         wait_until_anchored(node)
     assert [verdict["state"] for verdict in verdicts(first)] == ["intact"] * 3
 
     assert follow(finding) == "The audit trail is on.\n"
     assert not any(shown(node, "audit-off") for node in cluster.nodes)
     after = [read(node) for node in cluster.nodes]
-    found = by_request(first)
+    found = records_by_request_id(first)
     assert set(before + after) <= set(found) and not set(meanwhile) & set(found) and not records(first, "--secret", "unrecorded")
     for old, new in zip(before, after):
         assert [found[new][member] for member in ("requestParameters", "additionalEventData")] == [
@@ -125,7 +126,7 @@ def test_all_nodes_follow_the_switch_and_both_changes_are_on_record(cluster):
 
 
 @LONG
-def test_under_load_each_answer_while_it_is_on_has_one_record(cluster):
+def test_every_call_under_load_has_one_record_while_auditing_is_on(cluster):
     first = cluster.nodes[0]
     is_over, answered = Event(), []
 
@@ -143,7 +144,7 @@ def test_under_load_each_answer_while_it_is_on_has_one_record(cluster):
             early = answered[:]
             switch(first, "off")
             switch(first, "on")
-            # Each worker may hold one answer that it got before.
+            # Each worker may still hold one response from before the switch.
             count = len(answered) + len(workers)
             wait_for(lambda: len(answered) > count + 30, 30, "more load")
         finally:
@@ -159,7 +160,7 @@ def test_under_load_each_answer_while_it_is_on_has_one_record(cluster):
 
 @pytest.mark.parametrize("absence", ["stopped", "paused"])
 @LONG
-def test_a_node_that_has_not_heard_of_it_records_even_without_a_majority(cluster, absence):
+def test_node_that_missed_the_switch_audits_even_without_a_quorum(cluster, absence):
     leader, (other, away) = cluster.leader_and_others()
     number = cluster.number(away)
     switch(leader, "off")
@@ -181,7 +182,7 @@ def test_a_node_that_has_not_heard_of_it_records_even_without_a_majority(cluster
 
 
 @LONG
-def test_a_nodes_own_setting_wins_and_is_named(cluster):
+def test_node_setting_overrides_the_switch_and_is_reported(cluster):
     first, second, third = cluster.nodes
     for node, setting in ((second, "true"), (third, "false")):
         node.stop()
@@ -189,8 +190,8 @@ def test_a_nodes_own_setting_wins_and_is_named(cluster):
         cluster.wait_until_healthy()
     finding = wait_for_finding(first, "audit-off-on-node", "node 3", seen_by=[third])
     assert "CONCLAVE_AUDIT" in finding["advice"]
-    said = conclave("audit", "off", "--data-dir", third.data)
-    assert said.returncode == 0 and "Node 2 goes on recording: its own setting 'audit: true' wins" in said.stdout and "Node 1" not in said.stdout
+    done = conclave("audit", "off", "--data-dir", third.data)
+    assert done.returncode == 0 and "Node 2 keeps recording: its own setting 'audit: true' wins" in done.stdout and "Node 1" not in done.stdout
     requests = [read(node) for node in cluster.nodes]
     assert switch(third, "on") == {1: ("follows", True), 2: ("own_setting", True), 3: ("own_setting", False)}
     requests.append(read(third))
@@ -200,16 +201,16 @@ def test_a_nodes_own_setting_wins_and_is_named(cluster):
     cluster.wait_until_healthy()
     requests.append(read(third))
     wait_for(lambda: not shown(first, "audit-off-on-node"), 30, "the end of the finding", every=0.5)
-    found = by_request(first)
+    found = records_by_request_id(first)
     assert [request in found for request in requests] == [False, True, False, False, True]
-    # The node that was asked had no trail, and the others tell who it was.
-    assert last_stop(first, 1)["switchedOffBy"].endswith(" on node 3")
+    # Node 3 received the command while it kept no trail, so the other nodes record who issued it.
+    assert last_stop_logging_data(first, 1)["switchedOffBy"].endswith(" on node 3")
 
 
 @LONG
 @pytest.mark.parametrize("source", ["data directory", "snapshot"])
-def test_a_cluster_of_an_earlier_release_stays_off_until_it_is_switched(tmp_path, request, source):
-    unpack(max(LEFT.glob("0.8*.tar.xz")), tmp_path)
+def test_cluster_from_an_earlier_release_stays_unaudited_until_switched_on(tmp_path, request, source):
+    unpack(max(FIXTURES.glob("0.8*.tar.xz")), tmp_path)
     node = Node(tmp_path, options=WATCHED)
     request.addfinalizer(node.end)
     node.secret_access_key = (tmp_path / "access-key").read_text()
@@ -231,7 +232,7 @@ def test_a_cluster_of_an_earlier_release_stays_off_until_it_is_switched(tmp_path
     wait_for_no_finding(node, "audit-off")
 
 
-def test_off_outlives_a_restart_and_deletes_nothing(make_node):
+def test_switching_off_survives_a_restart_and_deletes_nothing(make_node):
     node = make_node(options=WATCHED).start()
     switch(node, "off")
     kept = records(node)

@@ -1,4 +1,4 @@
-"""AWS CLI 2, unmodified, signs in through a provider that others wrote."""
+"""The unmodified AWS CLI 2 signs in through a third-party identity provider."""
 from __future__ import annotations
 
 import json
@@ -18,13 +18,13 @@ pytestmark = [pytest.mark.about("signin"), pytest.mark.real, pytest.mark.timeout
 
 @pytest.fixture
 def provider(tmp_path: Path) -> Iterator[MockProvider]:
-    with MockProvider(tmp_path) as made:
-        made.add_person("alice", email="alice@example.org", email_verified=True, groups=["payments"])
-        yield made
+    with MockProvider(tmp_path) as mock_provider:
+        mock_provider.add_person("alice", email="alice@example.org", email_verified=True, groups=["payments"])
+        yield mock_provider
 
 
 @pytest.mark.parametrize("flags", [[], ["--remote"]], ids=["same-device", "remote"])
-def test_login_read_and_renew(own_node: Node, provider: MockProvider, tmp_path: Path, flags: list) -> None:
+def test_aws_login_reads_a_secret_and_renews_credentials(own_node: Node, provider: MockProvider, tmp_path: Path, flags: list) -> None:
     node, program, name, value = own_node, conda("awscli=2") / "bin" / "aws", new_name("prod/payments/"), new_value()
     node.client().create_secret(Name=name, SecretString=value)
     enable(node, provider)
@@ -35,7 +35,8 @@ def test_login_read_and_renew(own_node: Node, provider: MockProvider, tmp_path: 
         done = conclave(*arguments, **node.client_environment())
         assert done.returncode == 0, done.stderr
     (tmp_path / "config").write_text(done.stdout)
-    # The variable keeps the CLI on loopback whatever the profile says. `true` is the browser that it opens.
+    # AWS_ENDPOINT_URL keeps the CLI on loopback regardless of the profile. BROWSER=true makes opening a browser a
+    # no-op.
     environment = plain_environment(
         HOME=str(tmp_path), AWS_CONFIG_FILE=str(tmp_path / "config"), AWS_PROFILE="conclave", AWS_ENDPOINT_URL=node.endpoint,
         AWS_CA_BUNDLE=node.ca_file, AWS_EC2_METADATA_DISABLED="true", AWS_PAGER="", NO_PROXY="127.0.0.1", BROWSER="true", PYTHONUNBUFFERED="1")
@@ -53,7 +54,7 @@ def test_login_read_and_renew(own_node: Node, provider: MockProvider, tmp_path: 
         return subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120, check=False)
 
     def expire_credentials() -> str:
-        """The id of their key."""
+        """Marks the cached credentials as expired. Returns their access key ID."""
         (cache,) = (tmp_path / ".aws" / "login" / "cache").iterdir()
         token = json.loads(cache.read_text())
         token["accessToken"]["expiresAt"] = "2020-01-01T00:00:00Z"

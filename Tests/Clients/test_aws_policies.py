@@ -1,4 +1,4 @@
-"""The AWS-managed policies: which exist, what they allow, and when nodes of the last release keep them from being used."""
+"""AWS-managed policies: which exist, what they allow, and when nodes on the previous release block their use."""
 from __future__ import annotations
 
 import json
@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from support.functions import TRUST, policy
-from support.keys import Somebody, make_key, outcome, user
+from support.keys import Identity, make_key, outcome, user
 from support.marks import LONG
 from support.node import executable, new_name, new_value
 from support.operator import conclave
@@ -26,28 +26,28 @@ DENIED = "AccessDeniedException"
 
 
 @pytest.fixture
-def last() -> str:
+def last_release() -> str:
     return previous("--0.8")
 
 
-def manual(heading: str) -> str:
+def manual_section(heading: str) -> str:
     return (Path(__file__).parents[2] / "docs/use/access.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
 
 
-def holder(node, *names: str) -> Somebody:
+def user_with_policies(node, *names: str) -> Identity:
     somebody = user(node)
     for name in names:
         node.client(service="iam").attach_user_policy(UserName=somebody.credentials["UserName"], PolicyArn=AWS + name)
     return somebody
 
 
-def client(node, somebody: Somebody, service: str):
+def client(node, somebody: Identity, service: str):
     key = somebody.credentials
     return node.client(service=service, aws_access_key_id=key["AccessKeyId"], aws_secret_access_key=key["SecretAccessKey"])
 
 
-def test_the_manual_lists_exactly_those_that_exist(node):
-    section = manual("AWS-managed policies")
+def test_manual_lists_exactly_the_existing_policies(node):
+    section = manual_section("AWS-managed policies")
     listed = [name for row in re.findall(r"^\| (`.*?) \|", section, re.MULTILINE) for name in re.findall("`(.*?)`", row)]
     iam = node.client(service="iam")
     found = iam.list_policies(Scope="AWS")["Policies"]
@@ -57,15 +57,15 @@ def test_the_manual_lists_exactly_those_that_exist(node):
         assert iam.get_policy_version(PolicyArn=one["Arn"], VersionId=one["DefaultVersionId"])["PolicyVersion"]["Document"]["Statement"]
 
 
-def test_only_the_policy_for_clients_reads_values(node, sm):
+def test_only_the_client_policy_can_read_values(node, sm):
     name, key = new_name(), make_key(node)
     sm.create_secret(Name=name, SecretString=new_value(), KmsKeyId=key)
     sm.create_secret(Name=f"{name}/default", SecretString=new_value())
     blob = node.client(service="kms").encrypt(KeyId=key, Plaintext=b"x")["CiphertextBlob"]
-    others = holder(
+    others = user_with_policies(
         node, "ReadOnlyAccess", "job-function/ViewOnlyAccess", "SecurityAudit", "AWSKeyManagementServicePowerUser", "AmazonSSMFullAccess",
         "AWSLambda_ReadOnlyAccess", "AWSCloudTrail_ReadOnlyAccess", "service-role/AWSLambdaVPCAccessExecutionRole")
-    reader = holder(node, "AWSSecretsManagerClientReadOnlyAccess", "AmazonSSMReadOnlyAccess")
+    reader = user_with_policies(node, "AWSSecretsManagerClientReadOnlyAccess", "AmazonSSMReadOnlyAccess")
     for secret in (name, f"{name}/default"):
         others.sm.describe_secret(SecretId=secret)
         assert outcome(others.sm.get_secret_value, SecretId=secret) == DENIED
@@ -79,8 +79,8 @@ def test_only_the_policy_for_clients_reads_values(node, sm):
 
 
 @LONG
-def test_the_recipe_for_people_works_as_the_manual_has_it(node, sm, tmp_path):
-    commands = [line for line in manual("Rights for people").replace("\\\n", " ").splitlines() if line.startswith("    ")]
+def test_manual_recipe_for_human_users_works(node, sm, tmp_path):
+    commands = [line for line in manual_section("Rights for people").replace("\\\n", " ").splitlines() if line.startswith("    ")]
     environment = {**node.client_environment(), "HOME": str(tmp_path), "PATH": f"{Path(sys.executable).parent}:/usr/bin:/bin"}
     # The shared node may have these names already.
     suffix = new_name("")
@@ -88,23 +88,23 @@ def test_the_recipe_for_people_works_as_the_manual_has_it(node, sm, tmp_path):
         command = re.sub(r"-name (developers|ann)\b", rf"-name \g<1>{suffix}", command)
         done = subprocess.run(["bash", "-c", command], env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120)
         assert done.returncode == 0, f"{command}\n{done.stderr}"
-    ann = Somebody(node, "", json.loads(done.stdout)["AccessKey"]).sm
+    ann = Identity(node, "", json.loads(done.stdout)["AccessKey"]).sm
     own, other = ann.create_secret(Name=new_name("dev/"), SecretString="x"), sm.create_secret(Name=new_name("prod/"), SecretString="x")
     assert [outcome(call, SecretId=one["ARN"]) for one in (own, other) for call in (ann.describe_secret, ann.get_secret_value)] == [
         "ok", "ok", "ok", DENIED]
 
 
-def test_deny_all_outweighs_the_administrator(node, secret):
-    assert outcome(holder(node, "AdministratorAccess", "AWSDenyAll").sm.describe_secret, SecretId=secret["ARN"]) == DENIED
+def test_deny_all_overrides_administrator_access(node, secret):
+    assert outcome(user_with_policies(node, "AdministratorAccess", "AWSDenyAll").sm.describe_secret, SecretId=secret["ARN"]) == DENIED
 
 
-def test_the_new_ones_wait_for_the_end_of_the_upgrade(make_node, last):
-    node = make_node(binary=last).start()
+def test_new_policies_require_a_completed_upgrade(make_node, last_release):
+    node = make_node(binary=last_release).start()
     assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
     node.kill()
     node.binary = executable()
     iam = node.start(same_port=True).client(service="iam")
-    attachment = {"UserName": holder(node, "IAMReadOnlyAccess").credentials["UserName"], "PolicyArn": AWS + "ReadOnlyAccess"}
+    attachment = {"UserName": user_with_policies(node, "IAMReadOnlyAccess").credentials["UserName"], "PolicyArn": AWS + "ReadOnlyAccess"}
     words = ["ReadOnlyAccess can be used once the upgrade to release 0.9.0 is complete"]
     with refusal("InvalidInput", containing=words):
         iam.attach_user_policy(**attachment)
@@ -117,8 +117,8 @@ def test_the_new_ones_wait_for_the_end_of_the_upgrade(make_node, last):
 
 
 @LONG
-def test_the_new_ones_wait_for_a_region_that_shares_the_account(tmp_path, last):
-    regions = Regions(tmp_path, away_binary=last)
+def test_new_policies_require_regions_sharing_the_account_to_upgrade(tmp_path, last_release):
+    regions = Regions(tmp_path, away_binary=last_release)
     try:
         home, away, iam = regions.home, regions.away, regions.home.client(service="iam")
         regions.operate(away, "accounts", "follow", HOME)
@@ -137,15 +137,15 @@ def test_the_new_ones_wait_for_a_region_that_shares_the_account(tmp_path, last):
 
 
 @LONG
-def test_accounts_that_use_a_new_one_are_not_shared_with_the_last_release(tmp_path, last):
-    regions = Regions(tmp_path, away_binary=last)
+def test_accounts_using_new_policies_cannot_be_shared_with_the_previous_release(tmp_path, last_release):
+    regions = Regions(tmp_path, away_binary=last_release)
     try:
         home, away, iam = regions.home, regions.away, regions.home.client(service="iam")
 
         def share() -> subprocess.CompletedProcess:
             return conclave("region", "accounts", "share", AWAY, "--data-dir", home.data)
 
-        name = holder(home, "ReadOnlyAccess").credentials["UserName"]
+        name = user_with_policies(home, "ReadOnlyAccess").credentials["UserName"]
         done = share()
         assert done.returncode != 0 and "uses the policy ReadOnlyAccess" in done.stderr
         iam.detach_user_policy(UserName=name, PolicyArn=AWS + "ReadOnlyAccess")
@@ -162,12 +162,12 @@ def test_accounts_that_use_a_new_one_are_not_shared_with_the_last_release(tmp_pa
 
 @LONG
 @pytest.mark.parametrize("options", [(), ("--own-endpoint", "none")], ids=["dialled", "dialling"])
-def test_accounts_that_use_a_new_one_are_shared_right_after_pairing(tmp_path, options):
+def test_accounts_using_new_policies_can_be_shared_right_after_pairing(tmp_path, options):
     regions = Regions(tmp_path)
     try:
         home, away, token = regions.home, regions.away, tmp_path / "token"
-        somebody = holder(home, "ReadOnlyAccess")
-        # That forgets the levels.
+        somebody = user_with_policies(home, "ReadOnlyAccess")
+        # Unpairing makes each region forget the other's feature level.
         regions.operate(home, "remove", AWAY)
         regions.operate(away, "remove", HOME)
         token.write_text(regions.operate(home, "token", "create"))

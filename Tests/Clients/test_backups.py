@@ -1,4 +1,4 @@
-"""`conclave operator snapshot schedule` and `drill`: the cluster saves itself, and proves that it can be restored."""
+"""`conclave operator snapshot schedule` and `drill`: scheduled snapshots, and test restores that verify them."""
 from __future__ import annotations
 
 import json
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.about("backups")
 
 
 def schedule(node: Node, *options: object) -> dict[str, Any]:
-    """The status, after what `options` say."""
+    """Runs `snapshot schedule` with `options` and returns the resulting status."""
     done = conclave("operator", "snapshot", "schedule", "--data-dir", node.data, "--format", "json", *options)
     assert done.returncode == 0, done.stderr
     status: dict[str, Any] = json.loads(done.stdout)
@@ -33,13 +33,13 @@ def drill(node: Node) -> Any:
 
 
 def snapshots(directory: Path) -> list[Path]:
-    """The oldest first."""
+    """Returns the snapshot files, oldest first."""
     return sorted(directory.glob("conclave-*Z.snapshot"))
 
 
 @LONG
 @pytest.mark.timeout(300)
-def test_whoever_leads_saves_and_any_node_opens_and_proves(tmp_path: Path) -> None:
+def test_leader_saves_snapshots_and_any_node_can_verify_them(tmp_path: Path) -> None:
     shared = tmp_path / "shared"
     shared.mkdir()
     foreign = {"notes.txt", "conclave-ffffffff-20200101T000000Z.snapshot", "conclave-20200101.snapshot.partial"}
@@ -62,24 +62,24 @@ def test_whoever_leads_saves_and_any_node_opens_and_proves(tmp_path: Path) -> No
         leader.kill()
         newest = own()[-1]
         wait_for(lambda: own()[-1] > newest, 60, "the next leader's snapshots")
-        # Without a majority nobody leads, and so nobody fails to save.
+        # Without a quorum there is no leader, so the backup becomes overdue without any attempt failing.
         others[1].kill()
         wait_for_finding(others[0], "backup-overdue")
         others[1].start(same_port=True)
         wait_for_no_finding(others[0], "backup-overdue")
-        # From here on the newest stays.
+        # With this long interval, the newest snapshot is no longer replaced.
         assert schedule(others[0], "--every", "1d")["kept_count"] == 3
 
-        # Until then it may just be replaced.
-        proved = json.loads(wait_for(lambda: drill(others[1]).stdout, 30, "a restore"))
-        assert (proved["secrets"], proved["values"]) == (5, 6)
+        # Retry, since a snapshot that was already in progress may still replace the newest one.
+        drill_report = json.loads(wait_for(lambda: drill(others[1]).stdout, 30, "a restore"))
+        assert (drill_report["secrets"], drill_report["values"]) == (5, 6)
         status = schedule(others[0])
         assert status["proved_at"] >= status["saved_at"] and not {"save_failure", "proof_failure", "node_problem"} & status.keys()
         samples = wait_for(lambda: scrape(others[0]), 10, "metrics")
         assert samples["conclave_snapshot_interval_seconds", ""] == 86_400
         assert samples["conclave_snapshot_age_seconds", ""] < 60 and samples["conclave_snapshot_proof_age_seconds", ""] < 60
 
-        file = Path(proved["file"])
+        file = Path(drill_report["file"])
         for node in [leader, *others]:
             done = conclave("operator", "snapshot", "inspect", file, "--seal-key-file", node.data / "seal.key")
             assert done.returncode == 0, done.stderr
@@ -87,7 +87,7 @@ def test_whoever_leads_saves_and_any_node_opens_and_proves(tmp_path: Path) -> No
         done = conclave("operator", "snapshot", "restore", file, "--data-dir", tmp_path / "restored", "--seal-key-file", seal_key)
         assert done.returncode == 0, done.stderr
 
-        # One that was being saved when the schedule changed may be the newest by now.
+        # Corrupt all of them: a snapshot that was in progress when the schedule changed may now be the newest.
         for file in own():
             content = bytearray(file.read_bytes())
             content[-100] ^= 1
@@ -106,51 +106,51 @@ def test_whoever_leads_saves_and_any_node_opens_and_proves(tmp_path: Path) -> No
         cluster.end()
 
 
-# ---------------------------------------------------------------- directories that will not do
+# ---------------------------------------------------------------- unusable directories
 
 
-def start(node: Node, directory: Path) -> Node:
-    """With that `snapshot-directory`."""
+def start_with_directory(node: Node, directory: Path) -> Node:
+    """Starts the node with `directory` as its `snapshot-directory`."""
     return node.start(options=["--snapshot-directory", str(directory)])
 
 
-def failure(node: Node) -> str:
-    """Why no snapshot was saved; the log says the same."""
-    said = wait_for(lambda: schedule(node).get("save_failure"), 30, "a snapshot to fail")
-    assert said.startswith("node 1: ") and said.removeprefix("node 1: ") in node.log.read_text().replace('\\"', '"')
-    return str(said)
+def wait_for_save_failure(node: Node) -> str:
+    """Returns the reason why saving a snapshot failed, and checks that the log gives the same reason."""
+    reason = wait_for(lambda: schedule(node).get("save_failure"), 30, "a snapshot to fail")
+    assert reason.startswith("node 1: ") and reason.removeprefix("node 1: ") in node.log.read_text().replace('\\"', '"')
+    return str(reason)
 
 
 @LONG
-def test_a_directory_that_cannot_be_used_is_named_with_the_reason(make_node: Callable[..., Node], tmp_path: Path) -> None:
+def test_unusable_directory_is_reported_with_the_reason(make_node: Callable[..., Node], tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     for node, reason in [
         (make_node().start(), "no snapshot-directory"),
-        (start(make_node(), tmp_path / "missing"), "No such file"),
-        (start(make_node(), tmp_path / "file"), "Not a directory"),
+        (start_with_directory(make_node(), tmp_path / "missing"), "No such file"),
+        (start_with_directory(make_node(), tmp_path / "file"), "Not a directory"),
     ]:
         assert reason in schedule(node, "--every", "6h")["node_problem"]
-        assert reason in failure(node)
+        assert reason in wait_for_save_failure(node)
         assert "snapshot" in refusal(drill(node))
 
 
 @LONG
-def test_a_node_that_has_got_its_directory_saves_at_once(make_node: Callable[..., Node], tmp_path: Path) -> None:
+def test_node_saves_immediately_once_it_has_a_directory(make_node: Callable[..., Node], tmp_path: Path) -> None:
     node = make_node().start()
     schedule(node, "--every", "6h")
-    failure(node)
+    wait_for_save_failure(node)
     assert "save_failed_at" in schedule(node)
     text = conclave("operator", "snapshot", "schedule", "--data-dir", node.data).stdout
     assert text.startswith("Snapshots are failing.") and " UTC: node 1: this node has no snapshot-directory" in text
     [finding] = wait_for(lambda: shown(node, "backup-failing"), 30, "the finding", every=0.25)
     assert finding["advice"].startswith("Set snapshot-directory")
     node.stop()
-    start(node, tmp_path)
+    start_with_directory(node, tmp_path)
     wait_for(lambda: "saved_at" in schedule(node), 30, "a snapshot")
 
 
-def test_a_schedule_that_has_never_saved_needs_attention(make_node: Callable[..., Node], tmp_path: Path) -> None:
-    node = start(make_node(options=WATCHED), tmp_path / "later")
+def test_schedule_that_never_succeeded_raises_a_critical_finding(make_node: Callable[..., Node], tmp_path: Path) -> None:
+    node = start_with_directory(make_node(options=WATCHED), tmp_path / "later")
     schedule(node, "--every", "6h")
     finding = wait_for_finding(node, "backup-failing")
     assert finding["severity"] == "critical" and "No such file" in finding["text"]
@@ -160,22 +160,22 @@ def test_a_schedule_that_has_never_saved_needs_attention(make_node: Callable[...
     wait_for(lambda: snapshots(tmp_path / "later"), 30, "a snapshot")
 
 
-def test_a_directory_that_nobody_may_write_to(make_node: Callable[..., Node], tmp_path: Path) -> None:
+def test_read_only_directory_fails_the_snapshot(make_node: Callable[..., Node], tmp_path: Path) -> None:
     with mounted(tmp_path / "disk", "-t", "tmpfs", "-o", "ro", "tmpfs") as disk:
-        node = start(make_node(), disk)
+        node = start_with_directory(make_node(), disk)
         schedule(node, "--every", "6h")
-        assert "Read-only file system" in failure(node)
+        assert "Read-only file system" in wait_for_save_failure(node)
         node.stop()
 
 
-def test_a_full_directory_keeps_the_last_whole_snapshot(make_node: Callable[..., Node], tmp_path: Path) -> None:
+def test_full_directory_keeps_the_last_complete_snapshot(make_node: Callable[..., Node], tmp_path: Path) -> None:
     with small_file_system(tmp_path / "disk", 1) as disk:
-        node = start(make_node(), disk)
+        node = start_with_directory(make_node(), disk)
         schedule(node, "--every", "1s", "--keep", "1")
         wait_for(lambda: len(snapshots(disk)) == 1, 30, "a snapshot")
         for number in range(20):
             node.client().create_secret(Name=f"large/{number}", SecretBinary=bytes(65_000))
-        assert "No space left" in failure(node)
+        assert "No space left" in wait_for_save_failure(node)
         (last,) = disk.iterdir()
         done = conclave("operator", "snapshot", "inspect", last, "--seal-key-file", node.data / "seal.key")
         assert done.returncode == 0, done.stderr
@@ -183,14 +183,14 @@ def test_a_full_directory_keeps_the_last_whole_snapshot(make_node: Callable[...,
 
 
 @LONG
-def test_a_directory_that_is_not_the_others_is_found(make_node: Callable[..., Node], tmp_path: Path) -> None:
+def test_mismatched_snapshot_directory_is_detected(make_node: Callable[..., Node], tmp_path: Path) -> None:
     for name in ("one", "another"):
         (tmp_path / name).mkdir()
-    node = start(make_node(), tmp_path / "one")
+    node = start_with_directory(make_node(), tmp_path / "one")
     schedule(node, "--every", "6h")
     wait_for(lambda: "saved_at" in schedule(node), 30, "a snapshot")
     assert "node_problem" not in schedule(node)
     node.stop()
-    start(node, tmp_path / "another")
+    start_with_directory(node, tmp_path / "another")
     assert "the same on every node" in schedule(node)["node_problem"]
     assert "the same on every node" in refusal(drill(node))

@@ -1,4 +1,6 @@
-"""The Helm chart as `helm template` renders it, which is also all that Argo CD sees. Tests/Kubernetes installs it."""
+"""The Helm chart as rendered by `helm template`, which is also all that Argo CD sees. Tests/Kubernetes tests the
+installation.
+"""
 from __future__ import annotations
 
 import functools
@@ -19,7 +21,7 @@ from support.programs import conda
 pytestmark = pytest.mark.about("kubernetes")
 
 CHART = REPOSITORY / "Deploy/helm/conclave"
-# It would end a YAML string, add a member, and make Kubernetes expand a variable.
+# If left unescaped, this text would end a YAML string, add a key and make Kubernetes expand a variable.
 ODD = "a\"b'c#{{.x}}:$(POD_NAME)\\"
 KMS = {"keyId": "alias/conclave", "endpoint": "https://kms.example.org:4599", "region": "eu-west-1", "credentialsSecret": "kms", "caConfigMap": "ca"}
 PEERS = [{"ipBlock": {"cidr": "192.0.2.0/24"}}]
@@ -54,8 +56,8 @@ VALUES: dict = {
         "seal": {"kms": KMS}, "restore": {"from": "/mnt/backups/monday"}, "runner": {"enabled": True, "namespace": "n", "createNamespace": False},
     },
 }
-# Kubernetes' schemas do not have these.
-CUSTOM = {"Certificate", "TLSRoute", "ServiceMonitor", "PrometheusRule"}
+# Custom resource kinds, which Kubernetes' built-in schemas do not cover.
+CUSTOM_KINDS = {"Certificate", "TLSRoute", "ServiceMonitor", "PrometheusRule"}
 
 
 def helm(values: dict, release: str = "conclave", chart: Path = CHART) -> subprocess.CompletedProcess:
@@ -99,16 +101,16 @@ def steps(resources: list) -> dict:
     return {step["name"]: step for step in plan(resources)["steps"]}
 
 
-def test_kubernetes_takes_what_is_rendered() -> None:
+def test_rendered_resources_match_kubernetes_schemas() -> None:
     distinct = {json.dumps(resource): resource for name in ("default", "all", "restore") for resource in rendered(name)}
     for resource in distinct.values():
-        if resource["kind"] not in CUSTOM:
+        if resource["kind"] not in CUSTOM_KINDS:
             kubernetes_validate.validate(resource, kubernetes_validate.latest_version(), strict=True)
-    assert {resource["kind"] for resource in rendered("all")} >= CUSTOM | {"Ingress", "Deployment"}
+    assert {resource["kind"] for resource in rendered("all")} >= CUSTOM_KINDS | {"Ingress", "Deployment"}
 
 
 @pytest.mark.parametrize("name", VALUES)
-def test_pods_are_restricted_and_have_the_files_that_they_name(name: str) -> None:
+def test_pods_are_restricted_and_mount_the_files_they_reference(name: str) -> None:
     for resource in (one(rendered(name), kind) for kind in ("StatefulSet", "Job", "Pod")):
         context, volumes = pod(resource)["securityContext"], {volume["name"]: volume for volume in pod(resource)["volumes"]}
         assert context["runAsNonRoot"] and context["seccompProfile"] == {"type": "RuntimeDefault"}
@@ -123,14 +125,15 @@ def test_pods_are_restricted_and_have_the_files_that_they_name(name: str) -> Non
 
 
 @pytest.mark.parametrize("name", VALUES)
-def test_the_executable_knows_the_commands_and_settings(name: str) -> None:
+def test_executable_accepts_the_charts_commands_and_settings(name: str) -> None:
     resources = rendered(name)
     first, job, test = (containers(one(resources, kind)) for kind in ("StatefulSet", "Job", "Pod"))
     prepare = first[1]["args"]
     commands = [first[0]["args"], prepare, prepare[prepare.index("--") + 1:], job[0]["args"], test[0]["args"]]
     commands += [first[2]["lifecycle"]["preStop"]["exec"]["command"][1:], *(one for step in steps(resources).values() for one in step["commands"])]
     for command in commands:
-        # Without a data directory or a plan, each stops after it has parsed its arguments. Status 64 is for those that it cannot parse.
+        # Without a data directory or a plan, each command exits after parsing its arguments. A parse error would give
+        # status 64.
         done = subprocess.run([executable(), *command], capture_output=True, text=True, env=plain_environment())
         assert done.returncode == 1, (command, done.stderr)
     flags = subprocess.run([executable(), "serve", "--help"], capture_output=True, text=True, check=True).stdout.replace(",", " ").split()
@@ -138,7 +141,7 @@ def test_the_executable_knows_the_commands_and_settings(name: str) -> None:
         assert "--" + variable.removeprefix("CONCLAVE_").lower().replace("_", "-") in flags
 
 
-def test_only_the_job_writes_secrets_and_it_replaces_none() -> None:
+def test_only_the_job_can_create_secrets_and_it_cannot_replace_them() -> None:
     resources = rendered("all")
     assert not {resource["kind"] for resource in resources} & {"Secret", "PersistentVolumeClaim", "ClusterRole", "ClusterRoleBinding"}
     rights = {
@@ -150,7 +153,7 @@ def test_only_the_job_writes_secrets_and_it_replaces_none() -> None:
     assert accounts == {"Job": "conclave-bootstrap", "StatefulSet": "conclave", "Pod": None, "Deployment": "conclave-runner"}
 
 
-def test_argo_cd_gets_the_same_each_time_and_no_hook_to_map() -> None:
+def test_rendering_is_deterministic_and_has_no_install_hooks_for_argo_cd() -> None:
     resources = rendered("default")
     assert render({}) == resources
     assert not any("lookup" in path.read_text() for path in (CHART / "templates").iterdir())
@@ -160,29 +163,30 @@ def test_argo_cd_gets_the_same_each_time_and_no_hook_to_map() -> None:
     assert "persistentVolumeClaimRetentionPolicy" not in one(resources, "StatefulSet")["spec"]
 
 
-def test_another_number_of_nodes_restarts_none() -> None:
+def test_changing_the_replica_count_restarts_no_node() -> None:
     three, five = rendered("default"), render({"replicas": 5})
     assert one(three, "StatefulSet")["spec"]["template"] == one(five, "StatefulSet")["spec"]["template"]
     assert one(five, "StatefulSet")["metadata"]["annotations"] == {"conclave/nodes": "5"}
     assert one(three, "Job")["metadata"]["name"] != one(five, "Job")["metadata"]["name"], "a Job cannot be changed"
 
 
-def test_the_nodes_learn_the_values_that_cannot_change() -> None:
-    told = [(plan(rendered(name))["region"], plan(rendered(name))["account"]) for name in ("all", "restore")]
-    assert told == [("eu-west-1", "000000000042"), ("us-east-1", "")]
+def test_plan_contains_the_immutable_region_and_account() -> None:
+    planned = [(plan(rendered(name))["region"], plan(rendered(name))["account"]) for name in ("all", "restore")]
+    assert planned == [("eu-west-1", "000000000042"), ("us-east-1", "")]
 
 
-def test_the_chart_has_no_link_for_helm_to_warn_of() -> None:
+def test_chart_contains_no_symlinks() -> None:
+    # Helm warns about symbolic links in a chart.
     assert not [path for path in CHART.rglob("*") if path.is_symlink()]
 
 
-def test_a_key_is_made_only_where_a_new_one_serves() -> None:
-    def made(name: str) -> list:
+def test_job_creates_only_the_keys_that_are_needed() -> None:
+    def create_flags(name: str) -> list:
         return [word for word in containers(one(rendered(name), "Job"))[0]["args"] if word.startswith("--create-")]
 
-    assert made("default") == ["--create-seal-key", "--create-admin-key"]
-    assert made("restore") == []
-    assert made("small") == ["--create-seal-key"], "the KMS opens the snapshot, and pods join with the key"
+    assert create_flags("default") == ["--create-seal-key", "--create-admin-key"]
+    assert create_flags("restore") == []
+    assert create_flags("small") == ["--create-seal-key"], "the KMS opens the snapshot, and pods join with the key"
 
 
 def test_each_feature_opens_its_egress() -> None:
@@ -195,7 +199,7 @@ def test_each_feature_opens_its_egress() -> None:
 
 
 def test_network_policies_have_numeric_ports_and_allow_openshifts_dns() -> None:
-    """OVN-Kubernetes takes a named port for all ports."""
+    """OVN-Kubernetes treats a named port as all ports."""
     def ports(policy: dict, direction: str) -> set:
         return {(port["port"], port.get("protocol", "TCP")) for rule in policy["spec"].get(direction, []) for port in rule.get("ports", [])}
 
@@ -216,7 +220,7 @@ def test_openshift_may_assign_the_user_and_groups() -> None:
 
 
 def test_env_replaces_the_charts_variables() -> None:
-    """Server-side apply refuses a name that occurs twice, and Kubernetes expands only the variables that come earlier."""
+    """Server-side apply rejects duplicate names, and Kubernetes expands only variables that are defined earlier."""
     given = [
         {"name": "CONCLAVE_OPS_LISTEN", "value": "[::]:9100"}, {"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}},
         {"name": "CONCLAVE_LISTEN", "value": "[$(POD_IP)]:8443"}, {"name": "ADMIN_ACCESS_KEY_ID", "value": "0123"},
@@ -243,21 +247,23 @@ def test_a_parent_chart_may_switch_the_chart_on_and_off(tmp_path: Path) -> None:
     assert render({"conclave": {"enabled": False}}, chart=tmp_path) == []
 
 
-def test_text_stays_text() -> None:
+def test_special_characters_in_values_are_escaped() -> None:
     resources = rendered("all")
     assert f"--client-id={ODD}\nx: y" in steps(resources)["sign-in"]["commands"][0]
     assert variables(containers(one(resources, "StatefulSet"))[2])["CONCLAVE_SNAPSHOT_URL"] == f"s3://bucket/{ODD}".replace("$", "$$")
     assert "--keep=1000000" in steps(resources)["backups"]["commands"][0]
-    # YAML reads this word as false.
+    # Unquoted, YAML would read the release name "no" as false.
     assert "false" not in json.dumps([resource["metadata"] for resource in render({}, "no")])
 
 
-def test_the_configmap_confirms_no_guess_of_the_client_secret() -> None:
-    """It has a digest of each step's commands and files, and clients read it for the CA."""
+def test_configmap_digest_cannot_confirm_a_guessed_client_secret() -> None:
+    """The ConfigMap, which clients read for the CA, holds a digest of each step's commands and files. So the files must
+    include the seal key.
+    """
     assert {"/run/conclave/sign-in/client-secret", "/run/conclave/seal/seal.key"} <= set(steps(rendered("all"))["sign-in"]["files"])
 
 
-def test_the_certificate_rules_and_dashboard_are_whole() -> None:
+def test_certificate_rules_and_dashboard_are_complete() -> None:
     resources = rendered("all")
     names = {"conclave.conclave.svc", "conclave-nodes.conclave.svc", "localhost", "a.example.org", "b.example.org", "*.example.org"}
     assert set(one(resources, "Certificate")["spec"]["dnsNames"]) >= names
@@ -285,27 +291,29 @@ def test_the_runner_is_off_or_in_its_own_namespace() -> None:
     ({"podAnnotations": {"conclave/plan": "{}"}}, "conclave/plan"),
     ({"signIn": VALUES["all"]["signIn"] | {"clientId": "a\u007f"}}, "control character"),
 ], ids=lambda part: part if isinstance(part, str) else "")
-def test_wrong_values_are_refused(values: dict, words: str) -> None:
+def test_invalid_values_are_rejected(values: dict, words: str) -> None:
     done = helm(values)
     assert done.returncode != 0 and words in done.stderr
 
 
 def differences(plain: object, chart: object, path: str) -> Iterator[str]:
-    """Where the chart lacks what the plain manifest says. Items of lists match by their names, or else by their content."""
+    """Yields the paths at which the chart does not match the plain manifest. List items are matched by content, or else
+    by name.
+    """
     if isinstance(plain, dict) and isinstance(chart, dict):
         for key, value in plain.items():
             yield from differences(value, chart.get(key), f"{path}.{key}")
     elif isinstance(plain, list) and isinstance(chart, list):
-        for place, item in enumerate(plain):
+        for index, item in enumerate(plain):
             if not any(not list(differences(item, other, "")) for other in chart):
-                name = item.get("name", place) if isinstance(item, dict) else place
-                namesake = next((other for other in chart if isinstance(other, dict) and other.get("name") == name), None)
-                yield from differences(item, namesake, f"{path}.{name}")
+                name = item.get("name", index) if isinstance(item, dict) else index
+                same_name_item = next((other for other in chart if isinstance(other, dict) and other.get("name") == name), None)
+                yield from differences(item, same_name_item, f"{path}.{name}")
     elif plain != chart:
         yield path
 
 
-def test_the_plain_manifests_say_what_the_chart_says() -> None:
+def test_plain_manifests_match_the_chart() -> None:
     resources = render({"runner": {"enabled": True}})
     found = set()
     for name in ("nodes", "services", "network", "runner"):
@@ -313,11 +321,11 @@ def test_the_plain_manifests_say_what_the_chart_says() -> None:
         for plain in yaml.safe_load_all(text):
             found |= set(differences(plain, one(resources, plain["kind"], plain["metadata"]["name"]), plain["kind"]))
             if plain["kind"] == "StatefulSet":
-                # What Kubernetes does not let an adoption change.
+                # Kubernetes does not allow these fields to change when the chart adopts an existing StatefulSet.
                 for key in ("selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates"):
                     assert plain["spec"][key] == one(resources, "StatefulSet")["spec"][key]
     assert {path.replace(".spec.template.spec", "") for path in found} == {
-        # The chart knows its namespace, and its surplus nodes wait for their removal.
+        # The chart has the namespace at render time, and on scale-down its nodes wait until they are removed.
         "StatefulSet.containers.conclave.env.POD_NAMESPACE", "StatefulSet.terminationGracePeriodSeconds",
         # The chart's runner is in another namespace, and has the CA in its Secret.
         "Deployment.containers.runner.env.AWS_ENDPOINT_URL.value", "Deployment.containers.runner.env.AWS_CA_BUNDLE.value",
@@ -325,7 +333,7 @@ def test_the_plain_manifests_say_what_the_chart_says() -> None:
     }
 
 
-def test_the_chart_is_of_this_release() -> None:
+def test_chart_version_matches_the_executable() -> None:
     version = subprocess.run([executable(), "--version"], capture_output=True, text=True, check=True).stdout.strip()
     chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
     assert chart["version"] == chart["appVersion"] == version

@@ -1,4 +1,5 @@
-"""The Helm chart's bootstrap job, with a mock of Kubernetes' API server. Tests/Kubernetes has the whole install."""
+"""The Helm chart's bootstrap job, against a mock Kubernetes API server. Tests/Kubernetes covers the full installation.
+"""
 from __future__ import annotations
 
 import base64
@@ -22,7 +23,8 @@ pytestmark = pytest.mark.about("kubernetes")
 
 @contextmanager
 def api_server(credentials: Path, objects: dict[str, dict]) -> Iterator[str]:
-    """Serves `objects` by the last segment of their paths, and writes its CA to `credentials`/ca.crt. Gives its URL."""
+    """Serves `objects`, keyed by last path segment, and writes the server's CA to `credentials`/ca.crt. Yields the URL.
+    """
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
             body = json.dumps(objects[self.path.rpartition("/")[2]]).encode()
@@ -44,7 +46,7 @@ def api_server(credentials: Path, objects: dict[str, dict]) -> Iterator[str]:
 
 
 def test_the_issuer_is_registered_if_the_pods_token_has_several_audiences(own_node: Node, tmp_path: Path) -> None:
-    """As on k3s, RKE2 and AKS."""
+    """Pod tokens have several audiences on k3s, RKE2 and AKS."""
     provider, client = IdentityProvider(tmp_path, "kubernetes.test"), own_node.client_environment()
     (tmp_path / "token").touch(0o600)
     (tmp_path / "token").write_text(provider.token(aud=[provider.url, "k3s"]))

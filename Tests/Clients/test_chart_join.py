@@ -1,4 +1,4 @@
-"""A node that joins in a pod of the Helm chart. Tests/Kubernetes has the whole install."""
+"""A node joining the cluster from a pod of the Helm chart. Tests/Kubernetes covers the full installation."""
 import json
 
 import pytest
@@ -11,15 +11,15 @@ from support.waiting import wait_for
 pytestmark = pytest.mark.about("kubernetes")
 
 
-def test_the_node_waits_for_an_authority_that_is_not_mounted_yet(tmp_path, request):
+def test_node_waits_until_the_ca_file_is_mounted(tmp_path, request):
     node, token, mounted = Node(tmp_path / "pod"), tmp_path / "token", tmp_path / "ca.pem"
     request.addfinalizer(node.end)
     node.directory.mkdir(exist_ok=True)
     token.write_text("a.b.c")
     token.chmod(0o600)
-    nobody = f"127.0.0.1:{free_ports(1)[0]}"
-    plan = {"server": f"https://{nobody}", "credentials": str(tmp_path), "namespace": "conclave", "name": "conclave", "steps": []}
-    options = ["--join", nobody, "--join-identity-file", str(token), "--join-authority-file", str(mounted)]
+    unused_address = f"127.0.0.1:{free_ports(1)[0]}"
+    plan = {"server": f"https://{unused_address}", "credentials": str(tmp_path), "namespace": "conclave", "name": "conclave", "steps": []}
+    options = ["--join", unused_address, "--join-identity-file", str(token), "--join-authority-file", str(mounted)]
     node.start(options=options, environment={"CONCLAVE_KUBERNETES": json.dumps(plan)}, wait=False)
 
     def has_logged(words):

@@ -1,4 +1,4 @@
-"""Three intact disks make a cluster again: after any time without power, and at other addresses."""
+"""A cluster restarts from three intact disks, after an outage of any length and at different addresses."""
 from __future__ import annotations
 
 import ssl
@@ -16,17 +16,17 @@ from test_membership import move, wait_until_known
 
 pytestmark = pytest.mark.about("kernel")
 
-FAKED = pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
+NEEDS_FAKETIME = pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
 RENEWED = "the node certificate is renewed"
 
 
 @pytest.fixture
 def cluster(tmp_path):
-    made = Cluster(tmp_path)
+    new_cluster = Cluster(tmp_path)
     try:
-        yield made.start()
+        yield new_cluster.start()
     finally:
-        made.end()
+        new_cluster.end()
 
 
 def start_on_day(day: int, *nodes: Node, wait: bool = True) -> None:
@@ -36,7 +36,8 @@ def start_on_day(day: int, *nodes: Node, wait: bool = True) -> None:
         if node.is_running:
             node.kill()
     for node in nodes:
-        # libfaketime moves the environment of the first program that loads it, and Swift's runtime looks for the arguments beside it.
+        # Start through `env`: libfaketime relocates the environment of the first program that loads it, and Swift's
+        # runtime expects to find the arguments next to the environment.
         node.start(same_port=True, environment=environment, skew=skew, through=["env"], wait=wait)
 
 
@@ -58,23 +59,23 @@ def store_secret(cluster: Cluster) -> tuple[str, str]:
     return name, value
 
 
-def api_certificate_end(node: Node) -> float:
+def api_certificate_expiry(node: Node) -> float:
     with node.connect() as connection:
         return ssl.cert_time_to_seconds(connection.socket.getpeercert()["notAfter"])
 
 
-@FAKED
+@NEEDS_FAKETIME
 def test_a_cluster_starts_after_400_days_without_power(cluster):
     secret = store_secret(cluster)
     start_on_day(400, *cluster.nodes)
     wait_until_all_read(cluster.nodes, *secret)
     wait_for_log(RENEWED, *cluster.nodes)
-    assert all(api_certificate_end(node) > time.time() + 400 * 86_400 for node in cluster.nodes)
+    assert all(api_certificate_expiry(node) > time.time() + 400 * 86_400 for node in cluster.nodes)
 
 
-@FAKED
+@NEEDS_FAKETIME
 @LONG
-def test_a_node_returns_after_the_others_certificates_would_have_expired(cluster):
+def test_node_rejoins_after_the_other_nodes_old_certificates_expired(cluster):
     secret = store_secret(cluster)
     *others, away = cluster.nodes
     away.kill()
@@ -88,10 +89,10 @@ def test_a_node_returns_after_the_others_certificates_would_have_expired(cluster
     wait_for_log(RENEWED, *cluster.nodes)
 
 
-@FAKED
+@NEEDS_FAKETIME
 @LONG
-def test_a_node_that_was_removed_meanwhile_does_not_return(cluster):
-    """A fourth node stays away, so that the others keep the keys that the removed node knows."""
+def test_node_removed_while_down_cannot_rejoin(cluster):
+    """A fourth node stays down, so that the others keep the keys that the removed node knows."""
     *others, removed = cluster.nodes
     away, number = cluster.join(), cluster.number(removed)
     cluster.wait_until_healthy()
@@ -115,7 +116,7 @@ def test_join_finds_the_peers_after_all_addresses_have_changed(cluster):
 
 
 @LONG
-def test_nodes_that_have_swapped_their_addresses_find_each_other_through_one_of_them(cluster):
+def test_nodes_with_swapped_addresses_reconnect_through_one_join_address(cluster):
     addresses = [node.peer_address for node in cluster.nodes]
     for node, address in zip(cluster.nodes, addresses[1:] + addresses[:1]):
         node.kill()

@@ -1,4 +1,4 @@
-"""`conclave operator compact` shrinks the state file of a node that serves."""
+"""`conclave operator compact` shrinks the state file of a running node."""
 from __future__ import annotations
 
 import json

@@ -1,4 +1,4 @@
-"""`conclave completion`, by pressing Tab in real shells; and suggestions for mistyped commands."""
+"""`conclave completion`, tested by pressing Tab in real shells, and suggestions for mistyped commands."""
 from __future__ import annotations
 
 import json
@@ -37,7 +37,7 @@ def environment(node: Node) -> dict:
 
 @contextmanager
 def terminal(program: str, environment: dict) -> Iterator[int]:
-    """An interactive shell, and the descriptor that types into it."""
+    """Runs an interactive shell on a pseudo-terminal. Yields the descriptor for typing into it."""
     keyboard, screen = pty.openpty()
     command = ["setsid", "--ctty", program, "-i"]
     shell = subprocess.Popen(command, stdin=screen, stdout=screen, stderr=screen, env=environment, cwd=environment["HOME"])
@@ -45,9 +45,9 @@ def terminal(program: str, environment: dict) -> Iterator[int]:
 
     def drain() -> None:
         with suppress(OSError):
-            while shown := os.read(keyboard, 4096):
-                # Fish 4 waits until the terminal has said what it is.
-                if b"\x1b[0c" in shown:
+            while output := os.read(keyboard, 4096):
+                # Fish 4 waits for the terminal to answer its device attributes query.
+                if b"\x1b[0c" in output:
                     os.write(keyboard, b"\x1b[?62c")
 
     reader = threading.Thread(target=drain, daemon=True)
@@ -68,8 +68,8 @@ def test_tab_completes_after_the_installation(shell: str, environment: dict, tmp
     variables = {name: value for name, value in environment.items() if not name.startswith(("XDG_", "ZDOTDIR"))}
     variables.update(HOME=str(tmp_path), SHELL=program, TERM="xterm", PATH=f"{tmp_path}:{os.environ['PATH']}", EDITOR="true", VISUAL="true")
     subprocess.run(["conclave", "completion"], env=variables, check=True, capture_output=True)
-    elsewhere = f"--endpoint-url {variables['AWS_ENDPOINT_URL']}"
-    # An X is typed after the Tab, and shows whether the shell has ended the word.
+    endpoint_option = f"--endpoint-url {variables['AWS_ENDPOINT_URL']}"
+    # An X is typed after the Tab to show whether the shell completed the word and appended a space.
     expected = {
         "secret hist": "secret history X",
         "secret get pr": "secret get prod/X",
@@ -80,7 +80,7 @@ def test_tab_completes_after_the_installation(shell: str, environment: dict, tmp
         "secret get go": "secret get goX",
         "secret restore go": "secret restore gone X",
         "run --env DB=prod/payments/d": "run --env DB=prod/payments/db X",
-        f"secret get {elsewhere} prod/w": f"secret get {elsewhere} prod/web/only X",
+        f"secret get {endpoint_option} prod/w": f"secret get {endpoint_option} prod/web/only X",
         "secret get --profile unknown prod/w": "secret get --profile unknown prod/wX",
     }
     with terminal(program, variables) as keyboard:
@@ -91,13 +91,13 @@ def test_tab_completes_after_the_installation(shell: str, environment: dict, tmp
 
 
 def test_the_installation_adds_one_line_once(tmp_path: Path) -> None:
-    kept = tmp_path / "kept"
-    kept.write_text("alias l=ls")
-    (tmp_path / ".bashrc").symlink_to(kept)
+    link_target = tmp_path / "kept"
+    link_target.write_text("alias l=ls")
+    (tmp_path / ".bashrc").symlink_to(link_target)
     for changed in True, False:
         done = conclave("completion", "--install", "bash", "--format", "json", HOME=str(tmp_path))
         assert json.loads(done.stdout) == {"shell": "bash", "file": f"{tmp_path}/.bashrc", "changed": changed}
-    first, added = kept.read_text().splitlines()
+    first, added = link_target.read_text().splitlines()
     assert first == "alias l=ls" and "conclave completion bash" in added
     done = conclave("completion", HOME=str(tmp_path), SHELL="/bin/tcsh")
     assert done.returncode == 64 and "--install SHELL" in done.stderr
@@ -111,7 +111,7 @@ def test_a_mistyped_command_gets_a_suggestion(typed: str, meant: str) -> None:
     assert done.returncode == 64 and f"Did you mean 'conclave {meant}'" in done.stderr, done.stderr
 
 
-def test_other_mistakes_keep_their_message() -> None:
+def test_other_usage_errors_get_no_suggestion() -> None:
     for words in ("xyzzy",), ("secret", "get", "a", "b"):
         done = conclave(*words)
         assert done.returncode == 64 and "Unexpected argument" in done.stderr and "Did you mean" not in done.stderr

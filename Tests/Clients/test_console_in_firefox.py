@@ -1,4 +1,4 @@
-"""The console once through in Firefox. Tests/Console has all the rest, in Chromium."""
+"""One pass through the console in Firefox. Tests/Console has the detailed tests, which use Chromium."""
 from __future__ import annotations
 
 import os
@@ -17,15 +17,15 @@ from support.waiting import wait_for
 pytestmark = [pytest.mark.about("console"), pytest.mark.real]
 
 AREAS = ["Secrets", "Parameters", "Rotation", "Access", "Audit", "Keys", "Cluster", "Overview"]
-# The visible control with that name, once nothing is at work.
-CONTROL = """const [selector, name] = arguments;
+# Finds the visible control with the given name, once no element is busy.
+FIND_CONTROL_SCRIPT = """const [selector, name] = arguments;
     const nameOf = control => control.ariaLabel ?? (control.labels?.[0] ?? control).textContent;
     const controls = document.querySelector("[aria-busy]") ? [] : [...document.querySelectorAll(selector)];
     return controls.find(control => nameOf(control) === name && control.checkVisibility());"""
 
 
-def only_loopback(proxy_port: int) -> dict[str, Any]:
-    """Firefox resolves no name, and sends all but loopback to a proxy that refuses."""
+def loopback_only_preferences(proxy_port: int) -> dict[str, Any]:
+    """Preferences that disable DNS and send all non-loopback traffic to a proxy that refuses connections."""
     return {
         "network.proxy.type": 1, "network.proxy.failover_direct": False, "network.proxy.allow_bypass": False,
         **{f"network.proxy.{scheme}": "127.0.0.1" for scheme in ("http", "ssl")},
@@ -40,7 +40,7 @@ class Firefox:
         self.driver = driver
 
     def control(self, selector: str, name: str) -> Any:
-        return wait_for(lambda: self.driver.execute_script(CONTROL, selector, name), 30, f"the control {name}", every=0.1)
+        return wait_for(lambda: self.driver.execute_script(FIND_CONTROL_SCRIPT, selector, name), 30, f"the control {name}", every=0.1)
 
     def press(self, name: str) -> None:
         self.control("button, a", name).click()
@@ -64,19 +64,20 @@ def firefox(tmp_path: Path) -> Iterator[Firefox]:
     options.binary_location, options.accept_insecure_certs = program, True
     options.add_argument("-headless")
     options.ignore_local_proxy_environment_variables()
-    # With the driver's path given, selenium looks for no other. With the variable, Firefox would end rather than connect to another machine.
+    # An explicit driver path stops selenium from searching for one. MOZ_DISABLE_NONLOCAL_CONNECTIONS makes Firefox exit
+    # rather than connect to another machine.
     environment = {**os.environ, "HOME": str(tmp_path), "TMPDIR": str(tmp_path), "MOZ_DISABLE_NONLOCAL_CONNECTIONS": "1"}
     service = webdriver.FirefoxService(str(geckodriver), env=environment, log_output=str(tmp_path / "geckodriver.log"))
     with socket.socket() as proxy:
         proxy.bind(("127.0.0.1", 0))
-        for name, value in only_loopback(proxy.getsockname()[1]).items():
+        for name, value in loopback_only_preferences(proxy.getsockname()[1]).items():
             options.set_preference(name, value)
         with webdriver.Firefox(options, service) as driver:
             driver.set_window_size(1440, 1200)
             yield Firefox(driver)
 
 
-def test_a_day_in_the_console(firefox: Firefox, make_node: Any) -> None:
+def test_sign_in_browse_create_and_reveal_a_secret(firefox: Firefox, make_node: Any) -> None:
     node, value = make_node(options=AUDITED).start(), new_value()
     for name in "prod/payments/stripe-key", "prod/mail/relay":
         node.client().create_secret(Name=name, SecretString=new_value())
@@ -103,7 +104,7 @@ def test_a_day_in_the_console(firefox: Firefox, make_node: Any) -> None:
     firefox.enter("Value of row 1", value)
     firefox.press("Store secret")
     firefox.press("Retrieve value")
-    revealer = firefox.control("button", "Reveal password")
+    reveal_button = firefox.control("button", "Reveal password")
     assert value not in firefox.driver.page_source
-    revealer.click()
+    reveal_button.click()
     firefox.shows(".members td code", value)

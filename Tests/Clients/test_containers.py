@@ -1,4 +1,6 @@
-"""Deploy/compose and Deploy/kubernetes, as far as they can be tried without containers: the executable gets what they give it."""
+"""Deploy/compose and Deploy/kubernetes, tested without containers: the executable runs with the manifests' arguments
+and settings.
+"""
 from __future__ import annotations
 
 import json
@@ -36,10 +38,10 @@ API, PEERS, OPS = 8443, 8444, 9100
 
 
 class Network:
-    """Stands for the names and ports of containers with free ports of the loopback."""
+    """Maps container host names and ports to free loopback ports."""
 
     def __init__(self, hosts: Path | None = None) -> None:
-        """`hosts`: a file that knows the names, which are kept then."""
+        """`hosts` is a hosts file that resolves the container names. If it is given, addresses keep those names."""
         self._ports: dict = {}
         self._keeps_names = hosts is not None
         self.through = with_hosts(hosts) if hosts else []
@@ -49,13 +51,13 @@ class Network:
             self._ports[host, port] = free_ports(1)[0]
         return f"{host if self._keeps_names and not is_own else '127.0.0.1'}:{self._ports[host, port]}"
 
-    def lead(self, service: str, host: str, port: int) -> None:
+    def add_alias(self, service: str, host: str, port: int) -> None:
         self._ports[service, port] = self._ports[host, port]
 
 
 class Container:
     def __init__(self, network: Network, host: str, mounts: dict, variables: dict) -> None:
-        """`mounts`: folders of this machine by those of the container."""
+        """`mounts` maps container paths to local folders."""
         self.network = network
         self.host = host
         self.mounts = mounts
@@ -64,8 +66,8 @@ class Container:
 
     def _here(self, text: str) -> str:
         text = re.sub(r"([\w.-]+):(\d+)", lambda found: self.address(int(found[2]), found[1]), text)
-        for place, folder in self.mounts.items():
-            text = text.replace(place, str(folder))
+        for mount_path, folder in self.mounts.items():
+            text = text.replace(mount_path, str(folder))
         return text
 
     def address(self, port: int, host: str = "0.0.0.0") -> str:
@@ -103,18 +105,19 @@ class Container:
 
 @pytest.fixture
 def containers() -> Iterator[list]:
-    """Those that run end with the test."""
-    made: list = []
-    yield made
-    running = [container.process for container in made if container.process is not None]
+    """A list for the test's containers. Running ones are stopped when the test ends."""
+    created: list = []
+    yield created
+    running = [container.process for container in created if container.process is not None]
     for process in running:
         process.terminate()
     for process in running:
         process.wait(60)
 
 
-def use(containers: list, key: dict, tmp_path: Path, losses: int = 1) -> None:
-    """One node takes a secret, another one gives it back, and so many may be lost."""
+def assert_cluster_works(containers: list, key: dict, tmp_path: Path, losses: int = 1) -> None:
+    """Writes a secret on one node, reads it on another, and waits until the cluster tolerates `losses` node failures.
+    """
     authority = tmp_path / "ca.pem"
     authority.write_text(containers[0].run("cluster", "authority"))
     name, value = new_name(), new_value()
@@ -123,8 +126,10 @@ def use(containers: list, key: dict, tmp_path: Path, losses: int = 1) -> None:
     wait_for(lambda: json.loads(containers[0].run("cluster", "members", "--format", "json"))["tolerated_losses"] == losses, 60, "all to vote")
 
 
-def use_runner(runner: Container, node: Container, host: str, key: dict, tmp_path: Path) -> None:
-    """It runs a function. `host` is its name for the node; `key` is the root's, which these runners have too."""
+def assert_runner_works(runner: Container, node: Container, host: str, key: dict, tmp_path: Path) -> None:
+    """Has the runner run a function. `host` is the runner's name for the node. `key` is the root key, which these
+    runners also use.
+    """
     node.client(key, tmp_path / "ca.pem").create_secret(Name="token", SecretString=new_value())
     one_node = ("--endpoint-url", f"https://{host}:{API}")
     runner.run("function", "create", "generate", "--kind", "generated", "--secret", "token", *one_node)
@@ -132,7 +137,7 @@ def use_runner(runner: Container, node: Container, host: str, key: dict, tmp_pat
 
 
 @LONG
-def test_compose_makes_a_cluster(containers: list, tmp_path: Path) -> None:
+def test_compose_file_starts_a_cluster(containers: list, tmp_path: Path) -> None:
     network = Network()
 
     def add(host: str, token: str = "") -> Container:
@@ -141,7 +146,7 @@ def test_compose_makes_a_cluster(containers: list, tmp_path: Path) -> None:
         folder.mkdir()
         (volume,) = service["volumes"]
         variables = {name: re.sub(r"\$\{TOKEN_\d:-\}", token, text) for name, text in service["environment"].items()}
-        # The image says where the data is.
+        # The image sets this variable.
         variables["CONCLAVE_DATA_DIR"] = "/var/lib/conclave"
         containers.append(Container(network, host, {volume.partition(":")[2]: folder}, variables))
         return containers[-1]
@@ -156,20 +161,22 @@ def test_compose_makes_a_cluster(containers: list, tmp_path: Path) -> None:
         node.start()
         wait_for(lambda node=node: node.answers("/health"), 30, host)
         assert node.run(*COMPOSE[host]["healthcheck"]["test"][2:])
-    use(containers, key, tmp_path)
+    assert_cluster_works(containers, key, tmp_path)
 
     service = COMPOSE["runner"]
     mounts = {volume.split(":")[1]: tmp_path / volume.split(":")[0] for volume in service["volumes"]}
     variables = {name: re.sub(r"\$\{RUNNER_(\w+):-\}", lambda found: key[found[1].lower()], text) for name, text in service["environment"].items()}
     containers.append(Container(network, "runner", mounts, variables))
     containers[-1].spawn(*service["command"])
-    use_runner(containers[-1], first, "node-1", key, tmp_path)
+    assert_runner_works(containers[-1], first, "node-1", key, tmp_path)
 
 
 @LONG
 @pytest.mark.skipif(not can_change_hosts(), reason="giving pods names needs root")
-def test_kubernetes_makes_a_cluster(containers: list, tmp_path: Path) -> None:
-    """Its pods join by the tokens of their service account. One that has lost its data comes back by itself, and more join when the set grows."""
+def test_kubernetes_manifests_start_a_cluster(containers: list, tmp_path: Path) -> None:
+    """Pods join with their service account tokens. A pod that lost its data rejoins by itself, and new pods join when
+    the StatefulSet grows.
+    """
     pods = [f"conclave-{number}" for number in range(5)]
     hosts = tmp_path / "hosts"
     hosts.write_text("".join(f"127.0.0.1 {pod}.conclave-nodes\n" for pod in pods) + "127.0.0.1 conclave\n")
@@ -178,7 +185,7 @@ def test_kubernetes_makes_a_cluster(containers: list, tmp_path: Path) -> None:
     kubernetes = IdentityProvider(tmp_path, "kubernetes.default.svc.cluster.local")
 
     def put(volume: str, name: str, content: bytes) -> None:
-        """As Kubernetes mounts a secret: a link to a file that the pod's group reads."""
+        """Mounts a secret as Kubernetes does: a symlink to a file that the pod's group can read."""
         (tmp_path / volume / "..data").mkdir(parents=True, exist_ok=True)
         file = tmp_path / volume / "..data" / name
         file.write_bytes(content)
@@ -187,7 +194,7 @@ def test_kubernetes_makes_a_cluster(containers: list, tmp_path: Path) -> None:
         (tmp_path / volume / name).symlink_to(f"..data/{name}")
 
     def add(manifest: dict, pod: str) -> Container:
-        """A container of a pod, with what its manifest says."""
+        """Builds a pod's container from its manifest."""
         fields = {"metadata.name": pod, "metadata.namespace": "conclave"}
         variables: dict = {}
         for variable in manifest["env"]:
@@ -195,7 +202,7 @@ def test_kubernetes_makes_a_cluster(containers: list, tmp_path: Path) -> None:
             variables[variable["name"]] = re.sub(r"\$\((\w+)\)", lambda found: variables[found[1]], text)
         folders = {"data": f"data-{pod}", "identity": f"identity-{pod}"}
         mounts = {mount["mountPath"]: tmp_path / folders.get(mount["name"], mount["name"]) for mount in manifest["volumeMounts"]}
-        # A new volume is root's, and open to the pod's group.
+        # A new volume is owned by root and writable by the pod's group.
         (tmp_path / f"data-{pod}").mkdir(exist_ok=True)
         (tmp_path / f"data-{pod}").chmod(0o2775)
         return Container(network, f"{pod}.conclave-nodes", mounts, variables)
@@ -223,11 +230,11 @@ def test_kubernetes_makes_a_cluster(containers: list, tmp_path: Path) -> None:
 
     put("seal", "seal.key", os.urandom(32))
     job = resources["Job"]["spec"]["template"]["spec"]
-    said = [add(step, "conclave-0").run(*step["args"]) for step in (*job["initContainers"], *job["containers"])]
-    assert "secret" not in said[0]
-    put("authority", "ca.pem", said[1].encode())
+    outputs = [add(step, "conclave-0").run(*step["args"]) for step in (*job["initContainers"], *job["containers"])]
+    assert "secret" not in outputs[0]
+    put("authority", "ca.pem", outputs[1].encode())
 
-    # All at once: those that cannot join yet wait.
+    # Start all pods at once. Those that cannot join yet wait.
     nodes = [start(pod, f"first-{pod}") for pod in pods[:3]]
     wait_until_ready(nodes[0])
     nodes[0].run("cluster", "pods", "trust", str(kubernetes.key_set))
@@ -235,39 +242,39 @@ def test_kubernetes_makes_a_cluster(containers: list, tmp_path: Path) -> None:
         wait_until_ready(node)
     (account,) = json.loads(nodes[0].run("account", "list", "--format", "json"))["accounts"]
     key = json.loads(nodes[0].run("account", "root-key", account["account"], "--format", "json"))
-    use(nodes, key, tmp_path)
+    assert_cluster_works(nodes, key, tmp_path)
 
-    network.lead("conclave", nodes[0].host, API)
+    network.add_alias("conclave", nodes[0].host, API)
     put("key", "credentials", "[default]\naws_access_key_id = {access_key_id}\naws_secret_access_key = {secret_access_key}\n".format(**key).encode())
     (tmp_path / "work").mkdir()
     (runner,) = resources["Deployment"]["spec"]["template"]["spec"]["containers"]
     containers.append(add(runner, "runner"))
     containers[-1].spawn(*runner["args"])
-    use_runner(containers[-1], nodes[0], "conclave", key, tmp_path)
+    assert_runner_works(containers[-1], nodes[0], "conclave", key, tmp_path)
 
     lost = containers.pop(1).process
     assert lost is not None
     lost.kill()
     lost.wait()
     shutil.rmtree(tmp_path / "data-conclave-1")
-    back = start("conclave-1", "second")
-    wait_until_ready(back)
-    use([nodes[0], back], key, tmp_path)
+    replacement = start("conclave-1", "second")
+    wait_until_ready(replacement)
+    assert_cluster_works([nodes[0], replacement], key, tmp_path)
     assert len(voters()) == 3, "the lost node is gone"
 
     more = [start(pod, f"first-{pod}") for pod in pods[3:]]
     for node in more:
         wait_until_ready(node)
-    use([nodes[0], *more], key, tmp_path, losses=2)
+    assert_cluster_works([nodes[0], *more], key, tmp_path, losses=2)
     assert len(voters()) == 5
 
 
 @pytest.mark.parametrize("resource", KUBERNETES, ids=lambda resource: f"{resource['kind']}-{resource['metadata']['name']}")
-def test_kubernetes_takes_the_manifests(resource: dict) -> None:
+def test_manifests_match_kubernetes_schemas(resource: dict) -> None:
     kubernetes_validate.validate(resource, kubernetes_validate.latest_version(), strict=True)
 
 
-def test_all_name_the_image_of_this_release() -> None:
+def test_manifests_use_the_image_of_this_release() -> None:
     version = subprocess.run([executable(), "--version"], capture_output=True, text=True, check=True).stdout.strip()
     manifests = [path.read_text() for folder in ("compose", "kubernetes") for path in (REPOSITORY / "Deploy" / folder).glob("*.yaml")]
     named = {name for text in manifests for name in re.findall(r"(?<!/)\bconclave(?:-runner)?:\d[\w.]*", text)}

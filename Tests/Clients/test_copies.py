@@ -1,4 +1,6 @@
-"""A copy has no authority over the original: sessions and rotations of restored clusters, and what `rotate-keys` takes from an old snapshot."""
+"""A restored copy has no access to the original cluster: sessions and rotations after a restore, and what `rotate-keys`
+invalidates in an old snapshot.
+"""
 from __future__ import annotations
 
 import json
@@ -71,7 +73,9 @@ def make_admin_role(node: Node) -> str:
 
 
 def session_by_own_provider(copy: Node, role: str) -> dict:
-    """What the operator of a copy gets with stock commands, and without any key that the original still has."""
+    """Gets a session as the copy's operator could: with standard commands, and without any key that the original still
+    has.
+    """
     iam, provider = copy.client(service="iam"), IdentityProvider(copy.directory, "provider.example.org")
     arn = iam.create_open_id_connect_provider(Url=provider.url, ClientIDList=["sts.amazonaws.com"])["OpenIDConnectProviderArn"]
     operate(copy, "access", "provider-keys", arn, provider.key_set)
@@ -83,17 +87,17 @@ def session_by_own_provider(copy: Node, role: str) -> dict:
 # -- sessions
 
 
-def test_a_restored_cluster_has_sessions_of_its_own(make_node, save, release):
+def test_restored_cluster_shares_no_sessions_with_the_original(make_node, save, release):
     original = make_node(binary=release).start()
     role, before, snapshot = make_admin_role(original), session(original), save(original)
     copy, other = snapshot.restore(), snapshot.restore().start()
-    # Also while it stays at the level of the snapshot.
+    # This also holds while the copy stays at the snapshot's feature level.
     operate(copy, "cluster", "upgrade", "--hold")
-    made = [session(copy.start()), session_by_own_provider(copy, role)]
-    for credentials in made:
+    copy_sessions = [session(copy.start()), session_by_own_provider(copy, role)]
+    for credentials in copy_sessions:
         assert [is_accepted(node, credentials) for node in (copy, original, other)] == [True, False, False]
     assert [is_accepted(node, before) for node in (original, copy)] == [True, False]
-    # Until then, the release of the snapshot can still open it.
+    # Until the upgrade is activated, the release that saved the snapshot can still open the copy.
     for binary in (release, executable()) if release != executable() else ():
         copy.kill()
         copy.binary = binary
@@ -104,12 +108,12 @@ def test_a_restored_cluster_has_sessions_of_its_own(make_node, save, release):
     joiner.secret_access_key = copy.secret_access_key
     snapshot.copies.append(joiner)
     joiner.start(options=["--join", copy.peer_address], environment={"CONCLAVE_JOIN_TOKEN": operate(copy, "cluster", "token", "create").strip()})
-    assert is_accepted(joiner, made[0]) and not is_accepted(joiner, before)
+    assert is_accepted(joiner, copy_sessions[0]) and not is_accepted(joiner, before)
     assert status(executable(), joiner)["rotations_paused"]
 
 
 @LONG
-def test_an_old_snapshot_and_its_seal_key_make_no_session_once_sessions_were_ended(make_node, save, release, tmp_path):
+def test_old_snapshot_and_seal_key_cannot_forge_sessions_after_end_sessions(make_node, save, release, tmp_path):
     production = make_node(binary=release).start()
     role, snapshot = make_admin_role(production), save(production)
     upgrade(production)
@@ -128,7 +132,7 @@ def test_an_old_snapshot_and_its_seal_key_make_no_session_once_sessions_were_end
         production.start(same_port=True)
 
 
-def test_the_old_key_verifies_only_sessions_that_it_can_have_signed(make_node, save):
+def test_old_session_key_accepts_only_sessions_it_could_have_signed(make_node, save):
     node = make_node(options=["--audit", "true"]).start()
     iam = node.client(service="iam")
     iam.create_user(UserName="ann")
@@ -147,7 +151,7 @@ def test_the_old_key_verifies_only_sessions_that_it_can_have_signed(make_node, s
 
 
 @LONG
-def test_sessions_end_on_a_node_that_was_down_and_on_one_that_joins_later(tmp_path):
+def test_ended_sessions_are_rejected_by_restarted_and_new_nodes(tmp_path):
     cluster = Cluster(tmp_path)
     try:
         leader, (watcher, down) = cluster.start().leader_and_others()
@@ -210,9 +214,9 @@ def test_a_restored_cluster_runs_no_function_until_it_is_resumed(make_node, save
     copy = snapshot.restore(None, "--ops-listen", "127.0.0.1:0").start()
     restored = rotation(copy, "scheduled")
 
-    assert "conclave rotation resume --data-dir" in snapshot.restore_said
+    assert "conclave rotation resume --data-dir" in snapshot.restore_output
     wait_for(lambda: "conclave rotation resume" in copy.log.read_text(), START_SECONDS, "the leader to say so")
-    # The original begins its next rotation, and the copy's leader has looked since.
+    # Wait until the original starts its next rotation. By then the copy's leader has also checked the schedule.
     wait_for(lambda: rotation(original, "scheduled")["State"] == "waiting", START_SECONDS, "the schedule to come due", every=0.2)
     assert not receive(copy, functions["scheduled"], wait=2)
     assert rotation(copy, "scheduled")["Events"] == restored["Events"]
@@ -220,8 +224,8 @@ def test_a_restored_cluster_runs_no_function_until_it_is_resumed(make_node, save
     with refusal("ResourceConflictException", status=409):
         copy.client(service="lambda").invoke(FunctionName=functions["waiting"], InvocationType="Event")
     assert b"conclave rotation resume" in ask(copy, "TestRotation", SecretId="scheduled").body
-    for said in (command(copy, "rotation", "list"), command(copy, "rotation", "show", "waiting"), run(copy, "cluster", "status")):
-        assert said.returncode == 0 and "conclave rotation resume" in said.stdout
+    for result in (command(copy, "rotation", "list"), command(copy, "rotation", "show", "waiting"), run(copy, "cluster", "status")):
+        assert result.returncode == 0 and "conclave rotation resume" in result.stdout
     assert json.loads(ask(copy, "SearchSecrets", Names=["scheduled"]).body)["SecretList"][0]["ClusterPaused"] is True
     assert audit.metrics(copy)["conclave_rotations_paused"] == 1
 

@@ -1,4 +1,4 @@
-"""`credential_process` and the container endpoint as credentials of `secret`, `run` and `render`."""
+"""`credential_process` and the container endpoint as credential sources for `secret`, `run` and `render`."""
 from __future__ import annotations
 
 import shlex
@@ -48,12 +48,12 @@ def home(tmp_path, cluster):  # noqa: F811
 
 
 @pytest.fixture
-def process(pod):  # noqa: F811
+def process_setting(pod):  # noqa: F811
     token = pod["AWS_WEB_IDENTITY_TOKEN_FILE"]
     return f"credential_process = '{executable()}' agent credentials --role-arn {ROLE} --web-identity-token-file \"{token}\"\n"
 
 
-def test_the_agent_is_the_container_endpoint(home, start, pod):  # noqa: F811
+def test_agent_serves_as_the_container_endpoint(home, start, pod):  # noqa: F811
     agent = start(pod)
     lines = agent.lines
     assert home.output(**lines) == home.output(**lines, HOME="") == "v4lue"
@@ -66,25 +66,25 @@ def test_the_agent_is_the_container_endpoint(home, start, pod):  # noqa: F811
     assert ".aws/credentials" in home.refusal("agent", "credentials", **lines)
 
 
-def test_a_process_comes_after_keys_and_before_the_container(home, process, cluster, start, pod):  # noqa: F811
+def test_credential_process_ranks_below_keys_and_above_the_container_endpoint(home, process_setting, cluster, start, pod):  # noqa: F811
     lines = start(pod).lines
-    home.write("config", "[default]\n" + process)
+    home.write("config", "[default]\n" + process_setting)
     assert home.output(**lines) == "v4lue" and cluster.sessions == 2
     assert ".aws/credentials" in home.refusal("agent", "credentials")
     home.write("credentials", "[default]\naws_access_key_id = ASIA2\naws_secret_access_key = x\naws_session_token = t0k3n/2+=\n")
     assert home.output(**lines) == "v4lue" and cluster.sessions == 2
 
 
-def test_the_profile_of_a_process_names_the_cluster(home, process, cluster):  # noqa: F811
+def test_profile_with_credential_process_selects_the_cluster(home, process_setting, cluster):  # noqa: F811
     settings = {name.removeprefix("AWS_").lower(): home.environment.pop(name) for name in cluster.environment}
     flags = "".join(f" --{name.replace('_', '-')} {value}" for name, value in settings.items())
-    home.write("config", f"[profile app]\n{process.strip()}{flags}\n" + "".join(f"{name} = {value}\n" for name, value in settings.items()))
+    home.write("config", f"[profile app]\n{process_setting.strip()}{flags}\n" + "".join(f"{name} = {value}\n" for name, value in settings.items()))
     assert home.output("secret", "get", "x", "--profile", "app") == "v4lue"
 
 
-def test_a_process_renews_credentials_under_a_supervisor(home, process, cluster):  # noqa: F811
+def test_credential_process_renews_credentials_under_run_restart(home, process_setting, cluster):  # noqa: F811
     cluster.lifetime = 30
-    home.write("config", "[default]\n" + process)
+    home.write("config", "[default]\n" + process_setting)
     seen = home.folder / "seen"
     words = ["run", "--restart", "--refresh-seconds", "1", "--env", "A=x", "--", "sh", "-c", f"printf %s $A > {seen}; exec sleep 60"]
     with subprocess.Popen([executable(), *words], env=home.environment, stdin=subprocess.DEVNULL) as running:
@@ -114,11 +114,11 @@ KEY = '"AccessKeyId": "A", "SecretAccessKey": "s3cr3t"'
     ("sso_session = work", "has sso_session, which"),
     (f"role_arn = {ROLE}", "credential_process = aws configure export-credentials --format process --profile default"),
 ])
-def test_a_bad_profile_gets_one_sentence(home, line, sentence):
+def test_invalid_profile_gets_a_one_line_error(home, line, sentence):
     home.write("config", f"[default]\n{line.replace('CONCLAVE', shlex.quote(executable()))}\n")
     assert sentence in home.refusal()
 
 
-def test_no_home_and_no_credentials_get_one_sentence(home):
+def test_missing_home_and_credentials_get_a_one_line_error(home):
     assert "HOME is not set" in home.refusal(HOME="")
     assert "HOME is not set" in home.refusal("agent", "credentials", HOME="")

@@ -1,4 +1,4 @@
-"""What accounts of MariaDB and MySQL can have, and what a rotation makes of it."""
+"""How database rotation handles the privileges and settings of MariaDB and MySQL accounts."""
 from __future__ import annotations
 
 import re
@@ -8,7 +8,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from support.database_program import SET, SET_ALREADY, WORKS, after, ask, refuse, rotate, without_notes
+from support.database_program import SET, SET_ALREADY, WORKS, ask, assert_fails, next_login, rotate, without_notes
 from support.databases import Database, Login, MariaDB, MySQL, servers, serving
 from support.debian import unpacked
 from support.marks import LONG
@@ -16,6 +16,7 @@ from support.node import new_value
 
 pytestmark = [pytest.mark.about("rotation", "runner"), LONG]
 
+# The rotation strategy that alternates between a user and its clone.
 PAIR = "alternating"
 ON_MARIADB = pytest.mark.parametrize("database", servers(MariaDB), indirect=True)
 ON_MYSQL = pytest.mark.parametrize("database", servers(MySQL), indirect=True)
@@ -23,7 +24,9 @@ ON_BOTH = pytest.mark.parametrize("database", servers(MariaDB, MySQL), indirect=
 
 
 class MariaDBWithPlugins(MariaDB):
-    """They are in the package that also has the service."""
+    """MariaDB with extra plugins. They are unpacked from mariadb-server, the package that also contains the system
+    service.
+    """
 
     def server(self, tls: bool) -> list:
         plugins = unpacked("mariadb-server") / "usr/lib/mysql/plugin"
@@ -38,7 +41,7 @@ def started() -> Iterator[dict]:
 
 @pytest.fixture
 def database(request: pytest.FixtureRequest, started: dict) -> Database:
-    """Each server is started once, in whatever order the tests come."""
+    """Starts each server only once, regardless of test order."""
     if request.param not in started:
         server = started[request.param] = started["stack"].enter_context(serving(request.param))
         server.sql("GRANT UPDATE ON mysql.* TO keeper")
@@ -52,13 +55,13 @@ def new_role(database: Database) -> str:
 
 
 def definition(database: Database, login: Login) -> list:
-    """Without name and hashes."""
+    """Returns the account's definition and grants, without the user name and password hashes."""
     user = login["username"]
     lines = [line for (line,) in database.sql(f"SHOW CREATE USER {user}") + database.sql(f"SHOW GRANTS FOR {user}")]
     return sorted(re.sub(r"(AS|USING|PASSWORD) '(?:[^'\\]|\\.)*'", "", line.replace(user, ""), flags=re.S) for line in lines)
 
 
-def identify(database: Database, login: Login, methods: str) -> None:
+def set_auth_methods(database: Database, login: Login, methods: str) -> None:
     database.sql(f"ALTER USER {login['username']} IDENTIFIED VIA " + methods.replace("?", f"USING PASSWORD('{login['password']}')"))
 
 
@@ -74,7 +77,7 @@ def changes(database: Database, user: str) -> list[str]:
 
 @ON_BOTH
 @pytest.mark.parametrize("turns_before", [0, 1, 2], ids=["before-the-first", "to-the-clone", "to-the-original"])
-def test_a_change_to_the_current_user_reaches_the_other(database: Database, turns_before: int) -> None:
+def test_changes_to_the_current_user_are_copied_to_the_other(database: Database, turns_before: int) -> None:
     current = database.new_user()
     for _ in range(turns_before):
         current = rotate(database, PAIR, current)
@@ -87,7 +90,7 @@ def test_a_change_to_the_current_user_reaches_the_other(database: Database, turn
 
 
 @ON_BOTH
-def test_what_is_taken_from_the_original_is_taken_from_the_clone(database: Database) -> None:
+def test_clone_loses_what_the_original_does_not_have(database: Database) -> None:
     current = database.new_user()
     user = current["username"]
     clone = rotate(database, PAIR, current)["username"]
@@ -96,25 +99,25 @@ def test_what_is_taken_from_the_original_is_taken_from_the_clone(database: Datab
 
 
 @ON_BOTH
-def test_nothing_is_taken_from_the_original_for_the_clones_sake(database: Database) -> None:
+def test_original_never_loses_privileges_to_match_the_clone(database: Database) -> None:
     first = database.new_user()
     user, current = first["username"], rotate(database, PAIR, first)
     database.sql(f"GRANT DELETE ON shop.orders TO {user}", f"ALTER USER {user} REQUIRE SSL")
-    refuse(database, PAIR, current, f"only '{user}' has DELETE ON `shop`.`orders`, REQUIRE")
+    assert_fails(database, PAIR, current, f"only '{user}' has DELETE ON `shop`.`orders`, REQUIRE")
     assert database.accepts(first)
     database.sql(f"GRANT ALL ON shop.orders TO {user}_clone", f"ALTER USER {user}_clone REQUIRE SSL")
     assert definition(database, rotate(database, PAIR, current)) == definition(database, current)
 
 
 @ON_BOTH
-def test_a_user_who_was_shut_out_stays_out(database: Database) -> None:
+def test_locked_clone_stays_locked(database: Database) -> None:
     current = database.new_user()
     database.sql(f"CREATE USER {current['username']}_clone ACCOUNT LOCK")
-    refuse(database, PAIR, current, "has ACCOUNT LOCK")
+    assert_fails(database, PAIR, current, "has ACCOUNT LOCK")
 
 
 @ON_BOTH
-def test_a_grant_on_what_was_dropped_is_left_out(database: Database) -> None:
+def test_grants_on_dropped_objects_are_skipped(database: Database) -> None:
     current = database.new_user()
     database.sql(
         "CREATE TABLE shop.gone (a int)", "CREATE TABLE shop.narrow (a int, b int)", f"GRANT SELECT ON shop.gone TO {current['username']}",
@@ -126,32 +129,32 @@ def test_a_grant_on_what_was_dropped_is_left_out(database: Database) -> None:
 
 @ON_BOTH
 @pytest.mark.parametrize(("privileges", "revoked"), [("CREATE, DROP, SELECT, INSERT", "CREATE"), ("ALL", "INSERT")])
-def test_a_grant_on_a_table_that_the_user_may_create_is_copied(database: Database, privileges: str, revoked: str) -> None:
+def test_grant_on_a_missing_table_is_copied_if_the_user_may_create_it(database: Database, privileges: str, revoked: str) -> None:
     current = database.new_user()
     user = current["username"]
     database.sql(f"GRANT {privileges} ON shop.staging TO {user}")
-    # The current user is the original, the clone, and the original again.
+    # The current user is first the original, then the clone, then the original again.
     for change in ("DO 0", f"GRANT CREATE ON shop.staging TO {user}_clone WITH GRANT OPTION", f"REVOKE {revoked} ON shop.staging FROM {user}"):
         database.sql(change)
         wanted = definition(database, current)
-        said = ask(database, "check", PAIR, current)
-        assert "no longer exists" not in said and "the value that" not in said
+        output = ask(database, "check", PAIR, current)
+        assert "no longer exists" not in output and "the value that" not in output
         current = rotate(database, PAIR, current)
         assert definition(database, current) == wanted
 
 
 @ON_BOTH
-def test_accounts_of_one_name_for_several_hosts(database: Database) -> None:
+def test_same_user_name_on_several_hosts_is_refused_or_reported(database: Database) -> None:
     current = database.new_user()
     user = current["username"]
     database.sql(f"CREATE USER {user}@'10.%' IDENTIFIED BY '{current['password']}'")
-    refuse(database, PAIR, current, f"'{user}'@'10.%' would not get the new password")
+    assert_fails(database, PAIR, current, f"'{user}'@'10.%' would not get the new password")
     assert "it is unknown whether an old password survives" in ask(database, "check", "single", current)
     database.sql(f"GRANT SELECT (user, host, authentication_string) ON mysql.user TO {user}")
     if database.engine == "mysql":
         database.sql(f"GRANT APPLICATION_PASSWORD_ADMIN ON *.* TO {user}")
     if database.engine == "mariadb":
-        refuse(database, "single", current, f"would go on working for '{user}'@'10.%'")
+        assert_fails(database, "single", current, f"would keep working for '{user}'@'10.%'")
         database.sql(f"ALTER USER {user}@'10.%' IDENTIFIED BY 'another'")
     current = rotate(database, "single", current, f"the password of '{user}'@'10.%' is not changed")
     database.sql(f"DROP USER {user}@'10.%'")
@@ -171,21 +174,21 @@ def test_an_expired_password_is_replaced(database: Database) -> None:
 
 
 @ON_MARIADB
-def test_a_retry_refuses_an_expired_password_that_another_account_has(database: Database) -> None:
+def test_retry_is_refused_if_another_account_shares_the_expired_password(database: Database) -> None:
     current = database.new_user()
-    user, pending = current["username"], after(current, "single")
+    user, pending = current["username"], next_login(current, "single")
     database.sql(
         f"CREATE USER {user}@'10.%' IDENTIFIED BY '{current['password']}'", f"GRANT SELECT ON mysql.user TO {user}",
         f"ALTER USER {user} PASSWORD EXPIRE")
     for action in ("set", "set", "check"):
-        assert f"would go on working for '{user}'@'10.%'" in ask(database, action, "single", current, pending)
+        assert f"would keep working for '{user}'@'10.%'" in ask(database, action, "single", current, pending)
     database.sql(f"DROP USER {user}@'10.%'")
     assert ask(database, "set", "single", current, pending) == SET_ALREADY
 
 
 @ON_BOTH
 @pytest.mark.parametrize("users", ["single", PAIR])
-def test_a_new_password_that_has_expired_fails_the_test_until_it_is_set_again(database: Database, users: str) -> None:
+def test_expired_new_password_fails_the_test_step_until_set_again(database: Database, users: str) -> None:
     current = database.new_user()
     pending = rotate(database, users, current)
     database.sql(f"ALTER USER {pending['username']} PASSWORD EXPIRE")
@@ -197,7 +200,7 @@ def test_a_new_password_that_has_expired_fails_the_test_until_it_is_set_again(da
 @ON_BOTH
 @pytest.mark.parametrize("others", ["INTERVAL 90 DAY", "INTERVAL 30 DAY", "NEVER", "DEFAULT"])
 @pytest.mark.parametrize("own", ["INTERVAL 90 DAY", "DEFAULT"])
-def test_the_lifetime_of_an_expired_password_is_compared(database: Database, own: str, others: str) -> None:
+def test_password_lifetime_is_copied_even_if_the_password_expired(database: Database, own: str, others: str) -> None:
     current = database.new_user()
     user, clone = current["username"], rotate(database, PAIR, current)["username"]
     database.sql(f"ALTER USER {user} PASSWORD EXPIRE {own}", f"ALTER USER {clone} PASSWORD EXPIRE {others}", f"ALTER USER {clone} PASSWORD EXPIRE")
@@ -205,7 +208,7 @@ def test_the_lifetime_of_an_expired_password_is_compared(database: Database, own
 
 
 @ON_MYSQL
-def test_a_change_of_the_password_plugin_is_noted(database: Database) -> None:
+def test_password_plugin_change_is_reported(database: Database) -> None:
     first = database.new_user()
     current = rotate(database, PAIR, first)
     database.sql(f"ALTER USER {first['username']} IDENTIFIED WITH sha256_password BY '{first['password']}'")
@@ -214,11 +217,11 @@ def test_a_change_of_the_password_plugin_is_noted(database: Database) -> None:
     assert "Note" not in ask(database, "check", PAIR, renewed)
 
 
-def each_password_of_an_account_ends(database: Database, methods: str) -> None:
+def assert_all_old_passwords_stop_working(database: Database, methods: str) -> None:
     first = database.new_user()
-    identify(database, first, methods)
+    set_auth_methods(database, first, methods)
     wanted = definition(database, first)
-    refuse(database, "single", first, "may change only the first")
+    assert_fails(database, "single", first, "may change only the first")
     current = rotate(database, PAIR, rotate(database, PAIR, first))
     assert definition(database, current) == wanted and ask(database, "test", "single", first).startswith("Login failed")
     database.sql(f"GRANT CREATE USER ON *.* TO {first['username']}")
@@ -227,20 +230,20 @@ def each_password_of_an_account_ends(database: Database, methods: str) -> None:
 
 
 @ON_MARIADB
-def test_each_password_of_an_account_ends(database: Database) -> None:
-    each_password_of_an_account_ends(database, "mysql_native_password ? OR unix_socket OR mysql_native_password ?")
+def test_rotation_replaces_every_password_of_an_account(database: Database) -> None:
+    assert_all_old_passwords_stop_working(database, "mysql_native_password ? OR unix_socket OR mysql_native_password ?")
 
 
 @pytest.mark.real
-def test_with_mariadbs_plugins() -> None:
+def test_rotation_works_with_mariadb_auth_plugins() -> None:
     with serving(MariaDBWithPlugins) as database:
         current = database.new_user()
-        pending = after(rotate(database, PAIR, current), PAIR).but(username=f"{current['username']}_clone")
+        pending = next_login(rotate(database, PAIR, current), PAIR).but(username=f"{current['username']}_clone")
         assert [ask(database, "set", PAIR, current, pending) for _ in range(2)] == [SET, SET], "a retry, where reuse is forbidden"
         database.sql("UNINSTALL PLUGIN password_reuse_check")
-        each_password_of_an_account_ends(database, "ed25519 ? OR mysql_native_password ?")
+        assert_all_old_passwords_stop_working(database, "ed25519 ? OR mysql_native_password ?")
         current = database.new_user()
-        identify(database, current, "unix_socket OR ed25519 ?")
+        set_auth_methods(database, current, "unix_socket OR ed25519 ?")
         current = rotate(database, "single", current)
         database.sql(f"ALTER USER {current['username']} PASSWORD EXPIRE")
         rotate(database, "single", current)
@@ -249,9 +252,9 @@ def test_with_mariadbs_plugins() -> None:
 
 @ON_MARIADB
 @pytest.mark.parametrize("methods", ["unix_socket OR mysql_native_password ?", "mysql_native_password ? OR unix_socket"])
-def test_a_method_without_a_password_is_kept(database: Database, methods: str) -> None:
+def test_passwordless_auth_method_is_kept(database: Database, methods: str) -> None:
     current = database.new_user()
-    identify(database, current, methods)
+    set_auth_methods(database, current, methods)
     wanted = definition(database, current)
     for users in ("single", PAIR, PAIR, "single"):
         current = rotate(database, users, current)
@@ -259,7 +262,7 @@ def test_a_method_without_a_password_is_kept(database: Database, methods: str) -
 
 
 @ON_MYSQL
-def test_a_retained_password_is_discarded_or_named(database: Database) -> None:
+def test_retained_password_is_discarded_or_reported(database: Database) -> None:
     def retaining(login: Login) -> Login:
         renewed = login.but(password=new_value())
         database.sql(f"ALTER USER {login['username']} IDENTIFIED BY '{renewed['password']}' RETAIN CURRENT PASSWORD")
@@ -268,7 +271,7 @@ def test_a_retained_password_is_discarded_or_named(database: Database) -> None:
     first = database.new_user()
     current = rotate(database, "single", retaining(first), "unknown whether an old password survives as a retained second password")
     database.sql(f"GRANT SELECT ON mysql.user TO {first['username']}")
-    refuse(database, "single", current, "has a retained second password")
+    assert_fails(database, "single", current, "has a retained second password")
     database.sql(f"REVOKE SELECT ON mysql.user FROM {first['username']}", f"GRANT APPLICATION_PASSWORD_ADMIN ON *.* TO {first['username']}")
     rotate(database, "single", current)
     assert not database.accepts(first) and not database.accepts(current)
@@ -283,15 +286,15 @@ def test_a_failing_rotation_locks_nobody_out(database: Database) -> None:
     first = database.new_user()
     database.sql(f"ALTER USER {first['username']} PASSWORD HISTORY 3 FAILED_LOGIN_ATTEMPTS 1 PASSWORD_LOCK_TIME 1")
     current = rotate(database, PAIR, first)
-    pending, mistaken = after(current, PAIR), database.administrator.but(password=new_value())
-    assert ask(database, "set", PAIR, current, pending, administrator=mistaken).startswith("Login failed: the administrator")
+    pending, wrong_admin = next_login(current, PAIR), database.administrator.but(password=new_value())
+    assert ask(database, "set", PAIR, current, pending, administrator=wrong_admin).startswith("Login failed: the administrator")
     assert database.accepts(first)
     assert [without_notes(ask(database, "set", PAIR, current, pending)) for _ in range(2)] == [SET, SET], "a retry, where reuse is forbidden"
     assert database.accepts(pending)
 
 
 @ON_MYSQL
-def test_exceptions_to_a_global_grant_are_copied(database: Database) -> None:
+def test_partial_revokes_are_copied(database: Database) -> None:
     current = database.new_user()
     user = current["username"]
     database.sql(
@@ -308,7 +311,7 @@ def test_each_dynamic_privilege_has_its_own_grant_option(database: Database) -> 
     database.sql(
         "GRANT USAGE ON *.* TO keeper WITH GRANT OPTION", "GRANT BACKUP_ADMIN, CLONE_ADMIN ON *.* TO keeper WITH GRANT OPTION",
         f"GRANT CLONE_ADMIN ON *.* TO {user}")
-    # The current user is the original, the clone, and the original again.
+    # The current user is first the original, then the clone, then the original again.
     for statements in (
         [f"GRANT BACKUP_ADMIN ON *.* TO {user} WITH GRANT OPTION"], [f"GRANT CLONE_ADMIN ON *.* TO {user}_clone WITH GRANT OPTION"],
         [f"REVOKE BACKUP_ADMIN ON *.* FROM {user}", f"GRANT BACKUP_ADMIN ON *.* TO {user}"],

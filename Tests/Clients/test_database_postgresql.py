@@ -1,4 +1,4 @@
-"""What PostgreSQL's roles can have, and what a rotation makes of it."""
+"""How database rotation handles the privileges and settings of PostgreSQL roles."""
 from __future__ import annotations
 
 import socket
@@ -9,7 +9,7 @@ from contextlib import contextmanager
 import pytest
 
 from harness.network import free_ports
-from support.database_program import CHECKED, SET, after, ask, refuse, rotate
+from support.database_program import CHECKED, SET, ask, assert_fails, next_login, rotate
 from support.databases import AS_USER, Database, Login, PostgreSQL, PostgreSQL18, servers, serving
 from support.debian import unpacked
 from support.marks import LONG
@@ -17,6 +17,7 @@ from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("rotation", "runner"), LONG]
 
+# The rotation strategy that alternates between a user and its clone.
 PAIR = "alternating"
 
 
@@ -34,7 +35,7 @@ def superuser(database: Database) -> Login:
 
 
 def behaviour(database: Database, login: Login) -> list:
-    """What a session of this user is like."""
+    """Returns the effective settings and privileges of a session of this user."""
     return database.sql(
         """SELECT current_user::text, current_schemas(false)::text, current_setting('search_path'), current_setting('work_mem'),
             current_setting('DateStyle'), current_setting('app.tenant', true), current_setting('temp_tablespaces'),
@@ -44,8 +45,8 @@ def behaviour(database: Database, login: Login) -> list:
 
 
 def clone_of(database: Database, login: Login, *statements: str) -> Login:
-    """Made by somebody else than the rotation."""
-    clone = after(login, PAIR)
+    """Creates the clone by hand, outside any rotation, and runs `statements`."""
+    clone = next_login(login, PAIR)
     names = {"app": login["username"], "clone": clone["username"]}
     database.sql(f"CREATE ROLE {clone['username']} LOGIN PASSWORD '{clone['password']}' ADMIN keeper", *(one.format(**names) for one in statements))
     return clone
@@ -60,7 +61,7 @@ CHANGES = [
 
 
 @pytest.mark.parametrize("turns_before", [0, 1, 2], ids=["before-the-first", "to-the-clone", "to-the-original"])
-def test_a_change_to_the_current_user_reaches_the_other(database: Database, superuser: Login, turns_before: int) -> None:
+def test_changes_to_the_current_user_are_copied_to_the_other(database: Database, superuser: Login, turns_before: int) -> None:
     current = database.new_user()
     for _ in range(turns_before):
         current = rotate(database, PAIR, current, administrator=superuser)
@@ -72,7 +73,7 @@ def test_a_change_to_the_current_user_reaches_the_other(database: Database, supe
     assert behaviour(database, current)[0][-3:] == (True, True, True) and behaviour(database, current)[0][3] != plain[0][3]
 
 
-def test_both_users_begin_in_the_role_that_the_original_names(database: Database) -> None:
+def test_both_users_start_in_the_originals_default_role(database: Database) -> None:
     current = database.new_user()
     database.sql("CREATE ROLE owner", f"GRANT owner TO {current['username']}", f"ALTER ROLE {current['username']} SET role = owner")
     for _ in range(2):
@@ -82,7 +83,7 @@ def test_both_users_begin_in_the_role_that_the_original_names(database: Database
     assert database.sql("SELECT current_user::text", login=rotate(database, PAIR, current)) == [(current["username"],)]
 
 
-def test_what_is_taken_from_the_original_is_taken_from_the_clone(database: Database) -> None:
+def test_settings_removed_from_the_original_are_removed_from_the_clone(database: Database) -> None:
     first = database.new_user()
     user, plain = first["username"], behaviour(database, first)
     database.sql(f"ALTER ROLE {user} CONNECTION LIMIT 3 VALID UNTIL '2999-01-01'", f"ALTER ROLE {user} IN DATABASE shop SET work_mem = '7MB'")
@@ -91,26 +92,26 @@ def test_what_is_taken_from_the_original_is_taken_from_the_clone(database: Datab
     assert behaviour(database, rotate(database, PAIR, current, "removes from")) == plain
 
 
-def test_nothing_is_taken_from_the_original_for_the_clones_sake(database: Database) -> None:
+def test_original_never_loses_settings_to_match_the_clone(database: Database) -> None:
     first = database.new_user()
     database.sql(f"ALTER ROLE {first['username']} CONNECTION LIMIT 9")
     current = rotate(database, PAIR, first)
     database.sql(f"ALTER ROLE {first['username']} SET work_mem = '7MB'")
-    refuse(database, PAIR, current, f"only '{first['username']}' has the setting work_mem")
+    assert_fails(database, PAIR, current, f"only '{first['username']}' has the setting work_mem")
     assert database.accepts(first)
 
 
-def test_a_clone_of_an_earlier_release_catches_up(database: Database) -> None:
+def test_clone_from_an_earlier_release_gets_the_missing_settings(database: Database) -> None:
     first = database.new_user()
     current = clone_of(database, first, "GRANT {app} TO {clone}", "ALTER ROLE {clone} SET role = {app}", "ALTER ROLE {app} SET work_mem = '7MB'")
-    wanted, pending = behaviour(database, first), after(current, PAIR)
+    wanted, pending = behaviour(database, first), next_login(current, PAIR)
     assert ask(database, "check", PAIR, current).startswith(f"The two users differ: only '{first['username']}' has the setting work_mem")
     assert "the next rotation copies that" in ask(database, "set", PAIR, current, pending)
     assert behaviour(database, pending) == behaviour(database, rotate(database, PAIR, pending)) == wanted
 
 
 @pytest.mark.parametrize("made", [[], ["GRANT {app} TO {clone}"], ["GRANT pg_monitor TO {clone}"]], ids=["stranger", "member", "with-more"])
-def test_a_clone_that_exists_is_made_like_the_original(database: Database, superuser: Login, made: list) -> None:
+def test_existing_clone_is_aligned_with_the_original(database: Database, superuser: Login, made: list) -> None:
     current = database.new_user()
     clone = clone_of(database, current, *made)["username"]
     rotated = rotate(database, PAIR, current, administrator=superuser)
@@ -118,31 +119,31 @@ def test_a_clone_that_exists_is_made_like_the_original(database: Database, super
     assert database.sql(f"SELECT pg_has_role('{clone}', 'pg_monitor', 'MEMBER')") == [(False,)]
 
 
-def test_what_is_the_clones_alone_is_named(database: Database) -> None:
+def test_objects_and_privileges_held_only_by_the_clone_are_reported(database: Database) -> None:
     first = database.new_user()
     clone = clone_of(database, first, "GRANT {app} TO {clone}", "CREATE TABLE its_own ()", "ALTER TABLE its_own OWNER TO {clone}")
     for current in (first, clone):
-        refuse(database, PAIR, current, "owns table public.its_own. Run in each database: REASSIGN OWNED")
+        assert_fails(database, PAIR, current, "owns table public.its_own. Run in each database: REASSIGN OWNED")
     database.sql("ALTER TABLE its_own OWNER TO postgres", f"GRANT SELECT ON its_own TO {clone['username']}")
-    refuse(database, PAIR, clone, "has privileges on table public.its_own")
+    assert_fails(database, PAIR, clone, "has privileges on table public.its_own")
     database.sql(f"GRANT SELECT ON its_own TO {first['username']}")
     assert database.sql("SELECT count(*) FROM its_own", login=rotate(database, PAIR, clone)) == [(0,)]
 
 
-def test_what_the_administrator_cannot_copy_is_named_without_its_value(database: Database) -> None:
+def test_setting_that_cannot_be_copied_is_reported_without_its_value(database: Database) -> None:
     current = database.new_user()
     database.sql(f"ALTER ROLE {current['username']} SET app.token = '{current['password']}'")
-    refuse(database, PAIR, current, "differ in the setting app.token")
+    assert_fails(database, PAIR, current, "differ in the setting app.token")
     assert not database.sql(f"SELECT 1 FROM pg_roles WHERE rolname = '{current['username']}_clone'")
 
 
-def test_a_user_who_was_shut_out_stays_out(database: Database) -> None:
+def test_nologin_clone_stays_disabled(database: Database) -> None:
     current = database.new_user()
     clone_of(database, current, "ALTER ROLE {clone} NOLOGIN")
-    refuse(database, PAIR, current, "has NOLOGIN")
+    assert_fails(database, PAIR, current, "has NOLOGIN")
 
 
-def test_a_line_of_pg_hba_conf_for_one_of_the_two_is_named(database: Database, superuser: Login) -> None:
+def test_pg_hba_line_for_only_one_of_the_users_is_reported(database: Database, superuser: Login) -> None:
     current, rules = database.new_user(), database.folder / "hba.conf"
     user, before = current["username"], rules.read_text()
     try:
@@ -154,24 +155,24 @@ def test_a_line_of_pg_hba_conf_for_one_of_the_two_is_named(database: Database, s
         rules.write_text(before)
 
 
-def test_a_missing_admin_option_is_named(database: Database) -> None:
+def test_missing_admin_option_is_reported(database: Database) -> None:
     current = database.new_user()
     clone = clone_of(database, current, "REVOKE {clone} FROM keeper")["username"]
     if database.sql("SELECT current_setting('server_version_num')::int >= 160000") == [(True,)]:
         advice = f'GRANT "{clone}" TO keeper WITH ADMIN OPTION'
-        refuse(database, PAIR, current, advice)
+        assert_fails(database, PAIR, current, advice)
         database.sql(advice)
     assert database.accepts(rotate(database, PAIR, current))
 
 
-def test_a_single_user_is_told_when_its_passwords_end(database: Database) -> None:
+def test_single_user_rotation_reports_valid_until(database: Database) -> None:
     current = database.new_user()
     assert "Note" not in ask(database, "check", "single", current)
     database.sql(f"ALTER ROLE {current['username']} VALID UNTIL '2999-01-01 00:00+00'")
     rotate(database, "single", current, "works after 2999-01-01 00:00:00+00 (VALID UNTIL)")
 
 
-def test_a_catalog_that_is_closed_does_not_stop_a_single_user(database: Database) -> None:
+def test_unreadable_catalog_does_not_block_single_user_rotation(database: Database) -> None:
     current = database.new_user()
     database.sql("REVOKE SELECT ON pg_roles FROM PUBLIC")
     try:
@@ -191,7 +192,9 @@ def test_scram_is_written_unless_the_secret_asks_for_md5(database: Database) -> 
 
 @contextmanager
 def pgbouncer(database: Database, superuser: Login, listed: Login) -> Iterator[int]:
-    """Knows one password from its auth_file, and asks the database for the others."""
+    """Runs a PgBouncer whose auth_file has the passwords of `superuser` and `listed`. It looks up other users in the
+    database.
+    """
     root, (port,) = unpacked("pgbouncer", "libc-ares2", "libevent-2.1-7"), free_ports(1)
     users, settings = database.folder / "users.txt", database.folder / "pgbouncer.ini"
     users.write_text("".join(f'"{login["username"]}" "{login["password"]}"\n' for login in (superuser, listed)))
@@ -218,8 +221,8 @@ def test_a_pooler_with_its_own_passwords_does_not_lock_the_user_out(database: Da
     listed, looked_up = database.new_user(), database.new_user()
     with pgbouncer(database, superuser, listed) as port:
         listed, looked_up = listed.but(port=port, ssl=False), looked_up.but(port=port, ssl=False)
-        said = ask(database, "check", "single", listed)
-        assert said.startswith(CHECKED) and "a pooler answers" in said
-        said = ask(database, "set", "single", listed, after(listed, "single"))
-        assert not said.startswith(SET) and "the old one is set again" in said and database.accepts(listed)
+        output = ask(database, "check", "single", listed)
+        assert output.startswith(CHECKED) and "a pooler answers" in output
+        output = ask(database, "set", "single", listed, next_login(listed, "single"))
+        assert not output.startswith(SET) and "the old one is set again" in output and database.accepts(listed)
         assert database.accepts(rotate(database, "single", looked_up)) and not database.accepts(looked_up)

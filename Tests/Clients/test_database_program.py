@@ -1,4 +1,4 @@
-"""conclave-database by itself, against real servers: what it does to them, and what it refuses."""
+"""conclave-database on its own, against real servers: what it changes, and what it refuses."""
 from __future__ import annotations
 
 import json
@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from support.certificates import Authority
-from support.database_program import SET, SET_ALREADY, WORKS, after, answer, ask, rotate, without_notes
+from support.database_program import SET, SET_ALREADY, WORKS, ask, next_login, rotate, run_program, without_notes
 from support.databases import SERVERS, Database, serving
 from support.marks import LONG
 from support.node import new_value
@@ -17,7 +17,7 @@ from support.relay import relay
 
 pytestmark = [pytest.mark.about("rotation", "runner"), LONG]
 
-BOTH = pytest.mark.parametrize("users", ["single", "alternating"])
+BOTH_STRATEGIES = pytest.mark.parametrize("users", ["single", "alternating"])
 
 
 @pytest.fixture(scope="module", params=SERVERS)
@@ -26,24 +26,24 @@ def database(request: pytest.FixtureRequest) -> Iterator[Database]:
         yield started
 
 
-@BOTH
-def test_steps_may_be_repeated_and_leave_no_password_in_the_log(database: Database, users: str) -> None:
+@BOTH_STRATEGIES
+def test_steps_are_idempotent_and_log_no_password(database: Database, users: str) -> None:
     current = database.new_user()
     for _ in range(3):
-        pending = after(current, users)
+        pending = next_login(current, users)
         assert ask(database, "test", users, current, pending).startswith("Login failed: AWSPENDING")
-        said = [without_notes(ask(database, action, users, current, pending)) for action in ("set", "set", "test")]
-        assert said == [SET, SET_ALREADY if users == "single" else SET, WORKS]
+        results = [without_notes(ask(database, action, users, current, pending)) for action in ("set", "set", "test")]
+        assert results == [SET, SET_ALREADY if users == "single" else SET, WORKS]
         assert database.accepts(pending) and database.accepts(current) == (users == "alternating")
         assert not database.has_logged(pending)
         current = pending
 
 
-@BOTH
-def test_names_and_passwords_stay_text(database: Database, users: str) -> None:
+@BOTH_STRATEGIES
+def test_special_characters_in_names_and_passwords_are_escaped(database: Database, users: str) -> None:
     current = database.new_user("É'\"`\\ TO @;--")
     for _ in range(2):
-        pending = after(current, users, "'\"`\\'); -- %s $$ é€\\")
+        pending = next_login(current, users, "'\"`\\'); -- %s $$ é€\\")
         assert ask(database, "check", users, current).startswith("Network: ")
         assert without_notes(ask(database, "set", users, current, pending)) == SET
         assert database.accepts(pending)
@@ -51,19 +51,19 @@ def test_names_and_passwords_stay_text(database: Database, users: str) -> None:
     assert ask(database, "check", "single", current.but(dbname="dbname=shop")).startswith("Login failed")
 
 
-def test_the_previous_password_helps_where_the_current_one_was_never_set(database: Database) -> None:
+def test_previous_password_is_used_if_the_current_one_was_never_set(database: Database) -> None:
     previous = database.new_user()
-    current, pending = after(previous, "single"), after(previous, "single")
+    current, pending = next_login(previous, "single"), next_login(previous, "single")
     for useless in (None, "no object", database.new_user(), previous.but(host="localhost")):
         assert ask(database, "set", "single", current, pending, previous=useless).startswith("Login failed: AWSCURRENT")
     assert without_notes(ask(database, "set", "single", current, pending, previous=previous)) == SET
     assert database.accepts(pending)
 
 
-@BOTH
+@BOTH_STRATEGIES
 def test_no_other_user_or_server_is_touched(database: Database, users: str) -> None:
     current, other = database.new_user(), database.new_user()
-    pending = after(current, users)
+    pending = next_login(current, users)
     for action in ("set", "test"):
         assert "another user" in ask(database, action, users, current, other)
         assert "another host" in ask(database, action, users, current, pending.but(host="localhost"))
@@ -71,16 +71,16 @@ def test_no_other_user_or_server_is_touched(database: Database, users: str) -> N
     assert database.accepts(current) and database.accepts(other) and not database.accepts(pending)
 
 
-def test_the_administrator_is_a_third_user_of_the_same_server(database: Database) -> None:
+def test_administrator_must_be_a_third_user_on_the_same_server(database: Database) -> None:
     current, keeper = database.new_user(), database.administrator
-    pending = after(current, "alternating")
+    pending = next_login(current, "alternating")
     with relay(database.port) as port:
         cases = [(None, "is missing"), (keeper.but(host=None), 'no "host"'), (keeper.but(port=port), "another host"), (pending, "one of the two")]
         for administrator, words in cases:
             assert words in ask(database, "set", "alternating", current, pending, administrator=administrator)
 
 
-def test_a_check_changes_nothing_and_says_what_failed(database: Database) -> None:
+def test_check_changes_nothing_and_reports_what_failed(database: Database) -> None:
     current = database.new_user()
     table = "pg_authid ORDER BY 1" if database.kind == "postgresql" else "mysql.user ORDER BY 1, 2"
     before = database.sql(f"SELECT * FROM {table}")
@@ -91,86 +91,86 @@ def test_a_check_changes_nothing_and_says_what_failed(database: Database) -> Non
         for ssl in (True, False):
             assert ask(database, "check", "single", current.but(port=port, ssl=ssl)).startswith("Connection failed")
     assert ask(database, "check", "single", current.but(password=new_value())).startswith("Login failed: AWSCURRENT")
-    mistaken = database.administrator.but(password=new_value())
-    assert ask(database, "check", "alternating", current, administrator=mistaken).startswith("Login failed: the administrator")
+    wrong_admin = database.administrator.but(password=new_value())
+    assert ask(database, "check", "alternating", current, administrator=wrong_admin).startswith("Login failed: the administrator")
     assert ask(database, "check", "alternating", current, administrator=database.new_user()).startswith("Rights failed")
 
 
-def test_tls_is_verified_and_never_given_up_against_the_secrets_word(database: Database, tmp_path: Path) -> None:
+def test_tls_is_verified_and_not_dropped_when_the_secret_requires_it(database: Database, tmp_path: Path) -> None:
     current = database.new_user()
     assert "TLS, verified" in ask(database, "check", "single", current.but(ssl=None, host="localhost", port=str(database.port)))
     assert "not encrypted" in ask(database, "check", "single", current.but(ssl="False"))
-    said = ask(database, "check", "single", current, trust=Authority(tmp_path).file)
-    assert said.startswith("Connection failed") and "--trust-file" in said
+    output = ask(database, "check", "single", current, trust=Authority(tmp_path).file)
+    assert output.startswith("Connection failed") and "--trust-file" in output
     with relay(database.port, host="127.0.0.2") as port:
         assert ask(database, "check", "single", current.but(host="127.0.0.2", port=port)).startswith("Connection failed"), "not the certificate's"
     with database.down():
-        said = ask(database, "check", "single", current)
-        assert said.startswith("Network failed") and (database.kind != "postgresql" or "Connection refused. Is the server running" in said)
+        output = ask(database, "check", "single", current)
+        assert output.startswith("Network failed") and (database.kind != "postgresql" or "Connection refused. Is the server running" in output)
         database.start(tls=False)
         assert ask(database, "check", "single", current).startswith("Connection failed")
         assert "not encrypted" in ask(database, "check", "single", current.but(ssl=None))
-        # The same server, by a spelling that the program does not know for its own machine.
+        # "127.1" reaches the same server, but the program does not recognize it as a loopback address.
         assert ask(database, "check", "single", current.but(ssl=None, host="127.1")).startswith("Connection failed")
 
 
-def test_a_check_copes_with_a_rotation_that_is_half_done(database: Database) -> None:
+def test_check_handles_a_half_finished_rotation(database: Database) -> None:
     current = database.new_user()
-    pending = after(current, "single")
+    pending = next_login(current, "single")
     assert "Login: AWSCURRENT works" in ask(database, "check", "single", current, pending)
     assert database.accepts(current)
     database.set_password(pending)
-    said = ask(database, "check", "single", current, pending)
-    assert "Login: AWSPENDING works" in said and "retry the rotation" in said
+    output = ask(database, "check", "single", current, pending)
+    assert "Login: AWSPENDING works" in output and "retry the rotation" in output
     assert database.accepts(pending)
 
 
-def test_no_login_is_tried_that_is_known_to_fail(database: Database) -> None:
-    def refused() -> int:
+def test_logins_known_to_fail_are_not_attempted(database: Database) -> None:
+    def failed_logins() -> int:
         return len(re.findall(rb"password authentication failed|Connect\s+Access denied", database.log.read_bytes()))
 
-    current, before = database.new_user(), refused()
+    current, before = database.new_user(), failed_logins()
     for users in ("alternating", "alternating", "alternating", "single"):
         current = rotate(database, users, current)
-    assert refused() == before
-    # The same password under three labels is one try.
+    assert failed_logins() == before
+    # The same password under three labels is tried only once.
     wrong = current.but(password=new_value())
     assert ask(database, "set", "single", wrong, wrong, previous=wrong).startswith("Login failed")
-    assert refused() == before + 1
-    # The server's refusal is not about the password.
-    assert ask(database, "set", "single", current.but(dbname="none"), after(current, "single"), previous=wrong).startswith("Login failed")
+    assert failed_logins() == before + 1
+    # Here the server rejects the database name, not the password.
+    assert ask(database, "set", "single", current.but(dbname="none"), next_login(current, "single"), previous=wrong).startswith("Login failed")
     assert database.accepts(current)
 
 
-def test_what_is_special_to_the_engine(database: Database) -> None:
+def test_engine_specific_behaviour(database: Database) -> None:
     if database.kind == "postgresql":
-        tables_belong_to_both_users(database)
-        what_postgresql_would_take_silently_is_refused(database)
+        assert_both_users_own_new_tables(database)
+        assert_long_names_and_trust_logins_are_refused(database)
     else:
-        a_clone_that_was_left_half_made_is_completed(database)
-        a_replica_is_refused(database)
+        assert_partial_clone_is_completed(database)
+        assert_replica_is_refused(database)
 
 
-def tables_belong_to_both_users(database: Database) -> None:
+def assert_both_users_own_new_tables(database: Database) -> None:
     current = database.new_user()
-    pending = after(current, "alternating")
+    pending = next_login(current, "alternating")
     database.sql(f"GRANT CREATE ON SCHEMA public TO {current['username']}")
     assert without_notes(ask(database, "set", "alternating", current, pending)) == SET
     database.sql("CREATE TABLE made_by_the_clone ()", login=pending)
     database.sql("DROP TABLE made_by_the_clone", login=current)
-    assert without_notes(ask(database, "set", "single", pending, after(pending, "single"))) == SET
+    assert without_notes(ask(database, "set", "single", pending, next_login(pending, "single"))) == SET
 
 
-def what_postgresql_would_take_silently_is_refused(database: Database) -> None:
+def assert_long_names_and_trust_logins_are_refused(database: Database) -> None:
     assert "63 bytes" in ask(database, "check", "alternating", database.new_user("x" * 54))
     trusted = database.login("trusted")
     database.add(trusted)
-    assert "without a password" in ask(database, "set", "single", trusted, after(trusted, "single"))
+    assert "without a password" in ask(database, "set", "single", trusted, next_login(trusted, "single"))
 
 
-def a_clone_that_was_left_half_made_is_completed(database: Database) -> None:
+def assert_partial_clone_is_completed(database: Database) -> None:
     current = database.login("local")
-    pending = after(current, "alternating")
+    pending = next_login(current, "alternating")
     account, clone = "local@'127.0.0.%'", "local_clone@'127.0.0.%'"
     is_mariadb = database.engine == "mariadb"
     database.sql(
@@ -192,15 +192,15 @@ def a_clone_that_was_left_half_made_is_completed(database: Database) -> None:
     database.sql("REVOKE UPDATE ON mysql.* FROM keeper")
 
 
-def a_replica_is_refused(database: Database) -> None:
+def assert_replica_is_refused(database: Database) -> None:
     current = database.new_user()
     database.sql("SET GLOBAL read_only = 1")
-    said = ask(database, "check", "single", current)
+    output = ask(database, "check", "single", current)
     database.sql("SET GLOBAL read_only = 0")
-    assert "read-only" in said
+    assert "read-only" in output
 
 
-def test_a_wrong_member_is_named(database: Database) -> None:
+def test_invalid_secret_field_is_named_in_the_error(database: Database) -> None:
     current = database.new_user()
     wrong = {
         "engine": [None, "oracle"], "host": [None, "", str(database.folder), "127.0.0.1,localhost"], "port": [0, 65536, "many", 1.5, True],
@@ -209,10 +209,10 @@ def test_a_wrong_member_is_named(database: Database) -> None:
     }
     for key, values in wrong.items():
         for value in values:
-            said = ask(database, "check", "single", current.but(**{key: value}))
-            assert said.startswith("The secret cannot be rotated") and f'"{key}"' in said
+            output = ask(database, "check", "single", current.but(**{key: value}))
+            assert output.startswith("The secret cannot be rotated") and f'"{key}"' in output
 
 
-def test_what_is_no_request_is_not_quoted() -> None:
+def test_malformed_request_is_rejected_without_being_quoted() -> None:
     for text in ("", "[]", new_value(), json.dumps({"engine": new_value()}), "[" * 100_000, " " * 3_000_000):
-        assert answer(text).startswith("The request is wrong")
+        assert run_program(text).startswith("The request is wrong")

@@ -1,16 +1,19 @@
-"""The functions for Redshift, against PostgreSQL: it has the protocol, the MD5 login, groups, and the part of the catalog that they read."""
+"""The Redshift rotation functions, tested against PostgreSQL, which has the same protocol, MD5 login, groups and the
+catalog tables that they read.
+"""
 from __future__ import annotations
 
 from collections.abc import Iterator
 
 import pytest
 
-from support.database_program import after, ask, refuse, rotate
+from support.database_program import ask, assert_fails, next_login, rotate
 from support.databases import ERRORS, Database, Login, PostgreSQL, servers, serving
 from support.marks import LONG
 
 pytestmark = [pytest.mark.about("rotation", "runner"), LONG]
 
+# The rotation strategy that alternates between a user and its clone.
 PAIR = "alternating"
 
 
@@ -31,13 +34,13 @@ def in_dev(database: Database, *statements: str) -> list:
 
 
 def test_the_port_is_5439_unless_the_secret_names_one(database: Database) -> None:
-    """The two secrets are compared before anything is dialled."""
+    """The two secrets are compared before any connection is opened."""
     current = new_user(database).but(port=None)
     for port, words in ((5439, "another user"), (5432, "another host or port")):
         assert words in ask(database, "test", "single", current, current.but(port=port, username="somebody"))
 
 
-def test_a_single_user_gets_an_md5_hash_in_the_database_dev(database: Database) -> None:
+def test_single_user_gets_an_md5_hash_and_defaults_to_database_dev(database: Database) -> None:
     first = new_user(database)
     logged = database.log.stat().st_size
     current = rotate(database, "single", first)
@@ -49,7 +52,7 @@ def test_a_single_user_gets_an_md5_hash_in_the_database_dev(database: Database) 
         database.connect(first)
 
 
-def test_alternating_users_are_made_alike(database: Database) -> None:
+def test_alternating_users_get_the_same_privileges_and_settings(database: Database) -> None:
     def behaviour(login: Login) -> list:
         return database.sql(
             """SELECT current_setting('search_path'), usecreatedb, valuntil::text, pg_has_role('readers', 'MEMBER'),
@@ -77,7 +80,7 @@ def test_alternating_users_are_made_alike(database: Database) -> None:
 
 
 @pytest.mark.parametrize("catalog", ["pg_proc", "pg_proc_info"])
-def test_the_right_to_call_a_procedure_is_copied(database: Database, catalog: str) -> None:
+def test_execute_privilege_on_a_procedure_is_copied(database: Database, catalog: str) -> None:
     current = new_user(database)
     name = f"load_{current['username']}"
     in_dev(
@@ -92,18 +95,18 @@ def test_the_right_to_call_a_procedure_is_copied(database: Database, catalog: st
     assert f"FROM {catalog} JOIN".encode() in database.log.read_bytes()[logged:]
 
 
-def test_both_secrets_say_redshift_or_neither(database: Database) -> None:
+def test_engine_must_be_redshift_in_both_secrets_or_neither(database: Database) -> None:
     current, keeper = new_user(database), database.administrator
-    refuse(database, PAIR, current, '"engine" must be redshift in both', administrator=keeper.but(engine="postgres"))
-    refuse(database, PAIR, current.but(engine="postgres", dbname="shop"), '"engine" must be redshift in both')
+    assert_fails(database, PAIR, current, '"engine" must be redshift in both', administrator=keeper.but(engine="postgres"))
+    assert_fails(database, PAIR, current.but(engine="postgres", dbname="shop"), '"engine" must be redshift in both')
     assert not database.sql(f"SELECT 1 FROM pg_user WHERE usename = '{current['username']}_clone'")
 
 
-def test_an_owner_cannot_alternate(database: Database) -> None:
+def test_user_who_owns_tables_cannot_use_alternating_rotation(database: Database) -> None:
     current = new_user(database)
     in_dev(database, "CREATE TABLE staging ()", f"ALTER TABLE staging OWNER TO {current['username']}")
     for action in ("check", "set"):
-        assert 'has the ownership of TABLE "public"."staging"' in ask(database, action, PAIR, current, after(current, PAIR))
+        assert 'has the ownership of TABLE "public"."staging"' in ask(database, action, PAIR, current, next_login(current, PAIR))
     assert not database.sql(f"SELECT 1 FROM pg_user WHERE usename = '{current['username']}_clone'")
 
 

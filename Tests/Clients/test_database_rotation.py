@@ -1,4 +1,6 @@
-"""Real passwords rotated by a node and a runner: with the ready-made functions, and with AWS's templates where a copy is at hand."""
+"""A node and a runner rotate real database passwords, with the built-in functions and, if a copy is available, with
+AWS's templates.
+"""
 from __future__ import annotations
 
 import json
@@ -29,13 +31,13 @@ from support.waiting import wait_for
 pytestmark = pytest.mark.about("rotation", "runner")
 
 SINGLE, ALTERNATING = "single-user", "alternating-users"
-BOTH = pytest.mark.parametrize("users", [SINGLE, ALTERNATING])
+BOTH_STRATEGIES = pytest.mark.parametrize("users", [SINGLE, ALTERNATING])
 TEMPLATES = os.environ.get("CONCLAVE_ROTATION_TEMPLATES", "")
 NEEDS_TEMPLATES = pytest.mark.skipif(
     not TEMPLATES, reason="on request: set CONCLAVE_ROTATION_TEMPLATES to a copy of aws-samples/aws-secrets-manager-rotation-lambdas")
 FUNCTIONS = pytest.mark.parametrize(
     "is_template", [pytest.param(False, id="ready-made"), pytest.param(True, id="template", marks=[LONG, NEEDS_TEMPLATES])])
-SECONDS = 90
+TIMEOUT_SECONDS = 90
 
 
 @pytest.fixture(scope="module", params=SERVERS)
@@ -57,16 +59,16 @@ def conclave(database: Database, tmp_path_factory: pytest.TempPathFactory) -> It
 
 
 class Secret:
-    """Of a new user, with a function of its own."""
+    """A secret for a new database user, with its own rotation function."""
 
     def __init__(self, node: Node, database: Database, users: str, is_template: bool = False, port: int | None = None) -> None:
         self.node, self.client, self.name = node, node.client(), new_name("db")
         port = port or database.port
-        keeper = self.client.create_secret(Name=new_name(), SecretString=json.dumps(database.administrator.but(port=port)))
-        self.first = database.new_user().but(port=port, masterarn=keeper["ARN"] if users == ALTERNATING else None, team={"pager": [40404, None]})
+        admin = self.client.create_secret(Name=new_name(), SecretString=json.dumps(database.administrator.but(port=port)))
+        self.first = database.new_user().but(port=port, masterarn=admin["ARN"] if users == ALTERNATING else None, team={"pager": [40404, None]})
         self.client.create_secret(Name=self.name, SecretString=json.dumps(self.first))
         code = self._template(database, users) if is_template else ["--kind", f"{database.kind}-{users}"]
-        reading = ["--read-secret", keeper["Name"]] if users == ALTERNATING else []
+        reading = ["--read-secret", admin["Name"]] if users == ALTERNATING else []
         self.function = self.command("function", "create", self.name, *code, "--secret", self.name, *reading).strip()
 
     def _template(self, database: Database, users: str) -> list[str]:
@@ -98,7 +100,7 @@ class Secret:
 
     def finish(self) -> Login:
         try:
-            wait_for_event(self.node, self.name, self._version, "succeeded", seconds=SECONDS)
+            wait_for_event(self.node, self.name, self._version, "succeeded", seconds=TIMEOUT_SECONDS)
         except AssertionError as error:
             raise AssertionError(self.show()) from error
         return self.read()
@@ -108,18 +110,18 @@ class Secret:
         return self.finish()
 
     def wait_for_failure(self, step: str, words: str) -> None:
-        wait_for_event(self.node, self.name, self._version, "stepFailed", seconds=SECONDS)
+        wait_for_event(self.node, self.name, self._version, "stepFailed", seconds=TIMEOUT_SECONDS)
         assert re.search(f"{step}.*{words}", self.show())
 
     def retry(self) -> Login:
-        # The cluster may have come first.
+        # The cluster may already have retried by itself, so the exit status is ignored.
         self.command("rotation", "retry", self.name, check=False)
         return self.finish()
 
 
-@BOTH
+@BOTH_STRATEGIES
 @FUNCTIONS
-def test_the_new_password_works_and_old_ones_end(conclave: Node, database: Database, users: str, is_template: bool) -> None:
+def test_new_password_works_and_old_ones_stop_working(conclave: Node, database: Database, users: str, is_template: bool) -> None:
     secret = Secret(conclave, database, users, is_template)
     logins, valid = [secret.first], 1 if users == SINGLE else 2
     for turn in range(3):
@@ -128,15 +130,15 @@ def test_the_new_password_works_and_old_ones_end(conclave: Node, database: Datab
         user = secret.first["username"] + ("_clone" if users == ALTERNATING and turn != 1 else "")
         assert logins[-1].but(password=None) == secret.first.but(password=None, username=user)
         assert is_template or not database.has_logged(logins[-1])
-    kept = secret.show().encode() + b"".join(path.read_bytes() for path in conclave.directory.rglob("*") if path.is_file())
-    found = [login for login in logins if login["password"].encode() in kept]
+    stored_bytes = secret.show().encode() + b"".join(path.read_bytes() for path in conclave.directory.rglob("*") if path.is_file())
+    found = [login for login in logins if login["password"].encode() in stored_bytes]
     assert not found
 
 
 @LONG
 @FUNCTIONS
 def test_pools_behind_the_caching_client_see_no_failed_login(conclave: Node, database: Database, is_template: bool) -> None:
-    """Each pool keeps replacing its oldest connection, with what its cache says, and never tries twice."""
+    """Each pool keeps replacing its oldest connection, using the cached credentials, and never retries a login."""
     secret = Secret(conclave, database, ALTERNATING, is_template)
     latest: list = [None, None]
     done = threading.Event()
@@ -159,7 +161,7 @@ def test_pools_behind_the_caching_client_see_no_failed_login(conclave: Node, dat
         pools = [threads.submit(work, number) for number in range(len(latest))]
 
         def wait_until_all_use(login: Login) -> None:
-            wait_for(lambda: all(one == login for one in latest) or any(pool.done() for pool in pools), SECONDS, "the caches to be renewed")
+            wait_for(lambda: all(one == login for one in latest) or any(pool.done() for pool in pools), TIMEOUT_SECONDS, "the caches to be renewed")
 
         try:
             wait_until_all_use(secret.first)
@@ -183,8 +185,8 @@ def test_a_database_that_is_down_delays_the_rotation(conclave: Node, database: D
         pending = [secret.read("AWSPENDING") for secret in secrets]
         arn = conclave.client().describe_secret(SecretId=secrets[0].name)["ARN"]
         assert wait_for_finding(conclave, "rotation-failing", arn)["advice"] == f"conclave rotation retry {arn}"
-        told = logged(conclave, "rotation-failing", arn)[0]
-        assert told["level"] == "warning" and "Network failed" in told["text"]
+        log_entry = logged(conclave, "rotation-failing", arn)[0]
+        assert log_entry["level"] == "warning" and "Network failed" in log_entry["text"]
         lines = (conclave.directory / "runner" / "log").read_text().splitlines()
         assert any('"warning"' in line and secrets[0].name in line and "Network failed" in line for line in lines)
     assert [secret.retry() for secret in secrets] == pending
@@ -193,8 +195,8 @@ def test_a_database_that_is_down_delays_the_rotation(conclave: Node, database: D
 
 
 @LONG
-@BOTH
-def test_a_wrong_password_changes_nothing_until_it_is_put_right(conclave: Node, database: Database, users: str) -> None:
+@BOTH_STRATEGIES
+def test_wrong_password_changes_nothing_until_it_is_corrected(conclave: Node, database: Database, users: str) -> None:
     secret = Secret(conclave, database, users)
     changed = secret.first.but(password=new_value())
     database.set_password(changed)
@@ -208,10 +210,10 @@ def test_a_wrong_password_changes_nothing_until_it_is_put_right(conclave: Node, 
 
 
 @LONG
-@BOTH
-def test_the_network_is_cut_between_set_and_test(conclave: Node, database: Database, users: str) -> None:
+@BOTH_STRATEGIES
+def test_rotation_recovers_from_a_network_cut_between_set_and_test(conclave: Node, database: Database, users: str) -> None:
     healed = threading.Event()
-    # The first connection after the database has got the new password is testSecret's.
+    # The first connection after the password change belongs to testSecret, so the relay cuts that one.
     with relay(database.port, lambda: not healed.is_set() and database.accepts(secret.read("AWSPENDING"))) as port:
         secret = Secret(conclave, database, users, port=port)
         secret.begin()
@@ -223,7 +225,7 @@ def test_the_network_is_cut_between_set_and_test(conclave: Node, database: Datab
         assert secret.retry() == pending and database.accepts(pending)
 
 
-def test_notes_reach_the_check_and_the_rotations_log(conclave: Node, database: Database) -> None:
+def test_notes_appear_in_the_check_and_the_rotation_log(conclave: Node, database: Database) -> None:
     secret = Secret(conclave, database, SINGLE)
     if database.kind == "postgresql":
         database.sql(f"ALTER ROLE {secret.first['username']} VALID UNTIL '2999-01-01'")
@@ -233,7 +235,7 @@ def test_notes_reach_the_check_and_the_rotations_log(conclave: Node, database: D
     assert re.search(f"setSecret done: Note: .*{words}", secret.show()) and "testSecret done\n" in secret.show()
 
 
-def test_a_long_name_has_room_for_its_clone(conclave: Node, database: Database) -> None:
+def test_long_user_name_leaves_room_for_the_clone_suffix(conclave: Node, database: Database) -> None:
     secret = Secret(conclave, database, ALTERNATING)
     engine = "mysql" if database.kind == "mysql" else database.engine
     login = database.new_user("x" * 17).but(engine=engine, masterarn=secret.first["masterarn"])
@@ -242,7 +244,7 @@ def test_a_long_name_has_room_for_its_clone(conclave: Node, database: Database) 
     assert len(rotated["username"]) == 32 and database.accepts(rotated)
 
 
-def test_redshift_gets_passwords_by_its_rules(conclave: Node, database: Database) -> None:
+def test_generated_passwords_follow_redshift_rules(conclave: Node, database: Database) -> None:
     secret = Secret(conclave, database, SINGLE)
     login = secret.first.but(engine="redshift", dbname=None)
     secret.client.put_secret_value(SecretId=secret.name, SecretString=json.dumps(login))
@@ -256,7 +258,7 @@ def test_redshift_gets_passwords_by_its_rules(conclave: Node, database: Database
     for variables in ({"PASSWORD_LENGTH": "65"}, {"PASSWORD_LENGTH": "7"}, {"EXCLUDE_NUMBERS": "true"}, {"EXCLUDE_UPPERCASE": "true"}):
         configure(**variables)
         assert "Redshift needs 8 to 64 characters" in secret.check()
-    # Of the punctuation this leaves one that Redshift allows, and the five that it forbids.
+    # This excludes all punctuation except one character that Redshift allows and the five that it forbids.
     configure(PASSWORD_LENGTH="64", EXCLUDE_CHARACTERS="".join(set(string.punctuation) - set("!'\"\\/@")))
     rotated = secret.rotate()
     follows_the_rules = bool(re.fullmatch("[A-Za-z0-9!]{64}", rotated["password"]))
@@ -264,8 +266,8 @@ def test_redshift_gets_passwords_by_its_rules(conclave: Node, database: Database
 
 
 @LONG
-def test_the_manual_leads_to_a_rotation(conclave: Node, database: Database, tmp_path: Path) -> None:
-    """One of its two ways for each engine."""
+def test_manual_commands_rotate_a_secret(conclave: Node, database: Database, tmp_path: Path) -> None:
+    """Each engine runs one of the manual's two examples: single user or alternating users."""
     page = (REPOSITORY / "docs/use/databases.md").read_text()
     single, alternating = [textwrap.dedent(block) for block in re.findall(r"^    aws .*\n(?:    .*\n)+", page, flags=re.M)]
     script = single if database.kind == "postgresql" else alternating.replace("postgresql-", "mysql-")
@@ -275,6 +277,6 @@ def test_the_manual_leads_to_a_rotation(conclave: Node, database: Database, tmp_
     done = subprocess.run(["sh", "-ec", script], cwd=tmp_path, env={**conclave.client_environment(), "PATH": path}, capture_output=True, text=True)
     assert done.returncode == 0 and "TLS, verified" in done.stdout, done.stderr
     client = conclave.client()
-    wait_for(lambda: "LastRotatedDate" in client.describe_secret(SecretId="shop/app"), SECONDS, "the rotation", every=0.05)
+    wait_for(lambda: "LastRotatedDate" in client.describe_secret(SecretId="shop/app"), TIMEOUT_SECONDS, "the rotation", every=0.05)
     rotated = Login(json.loads(client.get_secret_value(SecretId="shop/app")["SecretString"]))
     assert database.accepts(rotated)

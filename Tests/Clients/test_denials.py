@@ -1,8 +1,8 @@
-"""A Deny holds on every path: each operation that returns a value, changes or destroys a secret or a parameter, by each path, against each
-kind of Deny.
+"""An explicit Deny applies on every access path. Each operation that returns, changes or destroys a secret or parameter
+is tested on each path against each kind of Deny.
 
-A new operation of the server gets a row in `ROWS`, or its name in `OTHERS`. A new service that speaks JSON also gets its prefix in
-`support.denials.TARGETS`. Paths and kinds of Deny are in that module, too.
+Add each new server operation to `ROWS`, or its name to `OTHERS`. A new service with a JSON protocol also needs its
+prefix in `support.denials.TARGETS`. That module also defines the paths and the kinds of Deny.
 """
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from urllib.request import urlopen
 
 import pytest
 
-from support.denials import DIRECT, PATHS, REPLICAS, TAGS, Row, Scene, World, denials
+from support.denials import DIRECT, PATHS, REPLICAS, TAGS, Row, Scenario, World, denials
 from support.functions import Turn, policy
 from support.keys import let
 from support.marks import sample
@@ -28,7 +28,7 @@ pytestmark = pytest.mark.about("iam", "secretsmanager", "parameterstore")
 
 READ, ROTATE = "secretsmanager:GetSecretValue", "secretsmanager:RotateSecret"
 DECRYPT, WRITE = ("kms:Decrypt",), ("kms:GenerateDataKey", "kms:Decrypt")
-# A step's session reaches nothing but its own secret, and reads.
+# Paths for `closed`. A rotation step can write only to its own secret, but can read whatever its role allows.
 STEP, ABROAD = ("step",), ("other account",)
 
 
@@ -37,7 +37,7 @@ def equals(key: str, value: str) -> dict:
 
 
 def on_secret(operation: str, members: Any = lambda scene: {}, **more: Any) -> Row:
-    """`members`: those beside `SecretId`."""
+    """`members` returns the request members other than `SecretId`."""
     return Row(operation if ":" in operation else f"secretsmanager:{operation}", lambda scene: {"SecretId": scene.arn, **members(scene)}, **more)
 
 
@@ -45,76 +45,76 @@ def on_key(operation: str, members: Any = lambda scene: {}, closed: tuple[str, .
     return Row(f"kms:{operation}", lambda scene: {"KeyId": scene.key, **members(scene)}, closed=closed, **more)
 
 
-def reading(row: Row) -> Row:
+def as_read(row: Row) -> Row:
     return replace(row, on=(READ,), key=DECRYPT, returns_value=True, paths=tuple(PATHS))
 
 
-def reads() -> Iterator[Row]:
-    """The current version, and another one by its label and by its id."""
+def read_rows() -> Iterator[Row]:
+    """Yields rows that read the current version, and the previous version by label and by ID."""
     versions: list[tuple[str, Any]] = [("", None), ("VersionStage", lambda scene: "AWSPREVIOUS"), ("VersionId", lambda scene: scene.previous)]
     for member, version in versions:
-        def chosen(scene: Scene, member: str = member, version: Any = version) -> dict:
+        def chosen(scene: Scenario, member: str = member, version: Any = version) -> dict:
             return {member: version(scene)} if member else {}
 
-        def parameter(scene: Scene, chosen: Any = chosen) -> str:
+        def parameter(scene: Scenario, chosen: Any = chosen) -> str:
             return ":".join([f"/aws/reference/secretsmanager/{scene.name}", *chosen(scene).values()])
 
         more = {"variant": member, "conditions": lambda s, chosen=chosen: [equals(f"secretsmanager:{k}", v) for k, v in chosen(s).items()]}
-        yield reading(on_secret("GetSecretValue", chosen, **more))
+        yield as_read(on_secret("GetSecretValue", chosen, **more))
         for operation, members in (
             ("ssm:GetParameter", lambda s, name=parameter: {"Name": name(s), "WithDecryption": True}),
             ("ssm:GetParameters", lambda s, name=parameter: {"Names": ["/none", name(s)], "WithDecryption": True}),
         ):
-            yield reading(Row(operation, members, besides=(operation,), closed=STEP + ABROAD, **more))
+            yield as_read(Row(operation, members, besides=(operation,), closed=STEP + ABROAD, **more))
     batch = "secretsmanager:BatchGetSecretValue"
-    yield reading(Row(batch, lambda s: {"SecretIdList": [s.arn]}, "ids", besides=(batch,)))
-    yield reading(Row(
+    yield as_read(Row(batch, lambda s: {"SecretIdList": [s.arn]}, "ids", besides=(batch,)))
+    yield as_read(Row(
         batch, lambda s: {"Filters": [{"Key": "name", "Values": [s.name]}]}, "filters", besides=(batch, "secretsmanager:ListSecrets"), closed=ABROAD))
 
 
-def value(scene: Scene) -> dict:
+def value(scene: Scenario) -> dict:
     return {"SecretString": new_value(), "ClientRequestToken": new_token()}
 
 
-def name_new_secret(scene: Scene) -> None:
+def name_new_secret(scene: Scenario) -> None:
     name = scene.notes["new name"] = new_name()
     scene.notes["new arn"] = f"arn:aws:secretsmanager:*:*:secret:{name}-??????"
 
 
 @contextmanager
-def deleted(scene: Scene) -> Iterator[None]:
+def deleted(scene: Scenario) -> Iterator[None]:
     scene.owner.sm.delete_secret(SecretId=scene.arn)
     yield
     scene.owner.sm.restore_secret(SecretId=scene.arn)
 
 
-def replicate(scene: Scene) -> None:
+def replicate(scene: Scenario) -> None:
     scene.owner.sm.replicate_secret_to_regions(SecretId=scene.arn, AddReplicaRegions=[{"Region": AWAY}])
 
 
-def make_replica(scene: Scene) -> None:
+def make_replica(scene: Scenario) -> None:
     scene.notes["replica"] = {"CrossAccountReplicaARN": scene.new_account_replica()[0]}
 
 
-def associate(scene: Scene) -> None:
+def associate(scene: Scenario) -> None:
     make_replica(scene)
     scene.owner.sm.associate_cross_account_replica(SecretId=scene.arn, **scene.notes["replica"])
 
 
-def encrypt(scene: Scene) -> None:
+def encrypt(scene: Scenario) -> None:
     scene.notes["blob"] = base64.b64encode(scene.owner.kms.encrypt(KeyId=scene.key, Plaintext=b"text")["CiphertextBlob"]).decode()
 
 
-def claim_step(scene: Scene) -> None:
+def claim_step(scene: Scenario) -> None:
     scene.start_rotation()
     scene.notes["id"] = Turn(scene.node, scene.function).invocation["Id"]
 
 
-def request_tags(scene: Scene) -> list[dict]:
+def request_tags(scene: Scenario) -> list[dict]:
     return [equals("aws:RequestTag/env", "prod"), {"ForAnyValue:StringEquals": {"aws:TagKeys": "team"}}]
 
 
-def parameters() -> Iterator[Row]:
+def parameter_rows() -> Iterator[Row]:
     def row(operation: str, members: Any, **more: Any) -> Row:
         more = {"paths": ("role",), "variant": "parameter", "prepare": lambda scene: scene.parameter, **more}
         return Row(f"ssm:{operation}", members, of_parameter=True, **more)
@@ -124,10 +124,10 @@ def parameters() -> Iterator[Row]:
             operation, lambda s: {**members(s), "WithDecryption": True}, key=DECRYPT, returns_value=True, closed=STEP + ABROAD,
             **{"paths": ("user", "other account"), **more})
 
-    def tagged(scene: Scene) -> dict:
+    def tagged(scene: Scenario) -> dict:
         return {"ResourceType": "Parameter", "ResourceId": scene.parameter}
 
-    def name_new(scene: Scene) -> None:
+    def name_new(scene: Scenario) -> None:
         scene.notes["new arn"] = f"arn:aws:ssm:*:*:parameter/{scene.name}"
 
     def flag(key: str) -> Any:
@@ -157,8 +157,8 @@ def parameters() -> Iterator[Row]:
 
 
 ROWS = [
-    *reads(),
-    *parameters(),
+    *read_rows(),
+    *parameter_rows(),
     # Changes.
     Row(
         "secretsmanager:CreateSecret", lambda s: {"Name": s.notes["new name"], "KmsKeyId": s.key, "Tags": TAGS, **value(s)},
@@ -183,15 +183,15 @@ ROWS = [
     on_secret(
         "RotateSecret", lambda s: {"RotationLambdaARN": s.function, "ClientRequestToken": new_token()}, besides=("lambda:InvokeFunction",),
         conditions=lambda s: [{"ArnEquals": {"secretsmanager:RotationLambdaARN": s.function}}], closed=STEP),
-    on_secret("CancelRotateSecret", prepare=Scene.start_rotation),
-    on_secret("conclave:RetryRotation", on=("conclave:RetryRotation", ROTATE), prepare=Scene.start_rotation),
-    on_secret("conclave:AbandonRotation", on=("conclave:AbandonRotation", "secretsmanager:CancelRotateSecret"), prepare=Scene.start_rotation),
+    on_secret("CancelRotateSecret", prepare=Scenario.start_rotation),
+    on_secret("conclave:RetryRotation", on=("conclave:RetryRotation", ROTATE), prepare=Scenario.start_rotation),
+    on_secret("conclave:AbandonRotation", on=("conclave:AbandonRotation", "secretsmanager:CancelRotateSecret"), prepare=Scenario.start_rotation),
     on_secret(
         "conclave:TestRotation", lambda s: {"FunctionName": s.function.split(":")[-1]}, on=("conclave:TestRotation", ROTATE),
         besides=("lambda:InvokeFunction",), closed=STEP),
     Row(
         "conclave:ReceiveInvocations", lambda s: {"ReceiptId": new_token(), "Functions": [s.function.split(":")[-1]]}, on=(),
-        besides=("conclave:ReceiveInvocations",), prepare=Scene.start_rotation, paths=("user", "console", "role", "step"), closed=STEP),
+        besides=("conclave:ReceiveInvocations",), prepare=Scenario.start_rotation, paths=("user", "console", "role", "step"), closed=STEP),
     Row(
         "conclave:CompleteInvocation", lambda s: {"Id": s.notes["id"]}, on=(), besides=("conclave:CompleteInvocation",), prepare=claim_step,
         paths=("user", "console", "role")),
@@ -205,7 +205,7 @@ ROWS = [
         "AssociateCrossAccountReplica", lambda s: s.notes["replica"], on=("secretsmanager:AssociateCrossAccountReplica", READ), key=DECRYPT,
         prepare=make_replica, closed=STEP + ABROAD),
     on_secret("DisassociateCrossAccountReplica", lambda s: s.notes["replica"], prepare=associate),
-    # Keys: what gives a plaintext, closes or destroys the values under a key, or opens the key to others.
+    # Keys: operations that return plaintext, make a key's values unreadable, or give others access to the key.
     on_key("Decrypt", lambda s: {"CiphertextBlob": s.notes["blob"]}, STEP, prepare=encrypt),
     Row(
         "kms:ReEncrypt", lambda s: {"CiphertextBlob": s.notes["blob"], "DestinationKeyId": s.key}, on=("kms:ReEncryptFrom", "kms:ReEncryptTo"),
@@ -219,7 +219,7 @@ ROWS = [
     on_key("ScheduleKeyDeletion"),
 ]
 
-# These return no value of a secret or a parameter, and neither change nor destroy one.
+# Operations that do not return, change or destroy a secret or parameter value.
 OTHERS = {
     "secretsmanager": """
         DescribeSecret GetRandomPassword GetResourcePolicy ListResourcePolicies ListSecretVersionIds ListSecrets ValidateResourcePolicy""",
@@ -234,7 +234,7 @@ OTHERS = {
         CancelKeyDeletion CreateAlias CreateKey DeleteAlias DescribeKey DisableKeyRotation EnableKey EnableKeyRotation Encrypt
         GenerateDataKeyWithoutPlaintext GenerateRandom GetKeyPolicy GetKeyRotationStatus ListAliases ListGrants ListKeyPolicies ListKeyRotations
         ListKeys ListResourceTags ListRetirableGrants RetireGrant RevokeGrant RotateKeyOnDemand UpdateAlias UpdateKeyDescription""",
-    # A function reaches secrets by calls of its own, with the rights of its role.
+    # A function accesses secrets through its own calls, with its role's permissions.
     "lambda": """
         AddPermission CreateFunction DeleteFunction GetFunction GetFunctionCodeSigningConfig GetFunctionConcurrency GetFunctionConfiguration GetPolicy
         Invoke ListFunctions ListTags ListVersionsByFunction RemovePermission TagResource UntagResource UpdateFunctionCode
@@ -268,7 +268,7 @@ def world(tmp_path_factory: pytest.TempPathFactory) -> Iterator[World]:
         regions.end()
 
 
-def test_every_operation_of_the_server_is_in_the_table(make_node):
+def test_every_server_operation_is_in_the_table(make_node):
     node = make_node().start(options=["--ops-listen", "127.0.0.1:0"])
     file = node.data / "ops-address"
     address = wait_for(lambda: file.exists() and file.read_text().strip(), 30, "the ops listener")
@@ -286,13 +286,13 @@ MATRIX = [
 
 
 def traits(row: Row, path: str) -> set:
-    """The default run has every row on an open path, and every path with a read and with a change."""
+    """Picks the default sample: every row on one open path, and every path with one read and one change."""
     return {("closed", path)} if path in row.closed else {(row.operation, row.variant), (path, row.returns_value)}
 
 
 @pytest.mark.parametrize(("row", "path"), sample(MATRIX, traits))
-def test_each_deny_refuses_the_call_and_without_it_the_call_succeeds(world, row, path):
-    scene = Scene(world, row)
+def test_call_is_refused_by_each_deny_and_succeeds_without_it(world, row, path):
+    scene = Scenario(world, row)
     PATHS[path](scene)
     row.prepare(scene)
     if path in row.closed:

@@ -1,4 +1,4 @@
-"""`conclave dev`, as somebody types it who has just installed the program."""
+"""`conclave dev`, as used by somebody who has just installed the program."""
 from __future__ import annotations
 
 import json
@@ -28,7 +28,7 @@ TOOLS = Path(sys.executable).parent
 
 
 class Dev:
-    """A running `conclave dev`, and what it shows."""
+    """A running `conclave dev` and its output."""
 
     def __init__(self, scratch: Path, *arguments: object, **environment: str) -> None:
         self.scratch = scratch
@@ -46,7 +46,7 @@ class Dev:
 
     @property
     def lines(self) -> list:
-        """What is to be pasted."""
+        """The commands that `conclave dev` prints for the user to paste."""
         return [line.strip() for line in self.text.splitlines() if line.startswith("  ")]
 
     @property
@@ -61,7 +61,7 @@ class Dev:
         return int((self.environment_file.parent / "runner" / "pid").read_text())
 
     def shell(self, *lines: str) -> str:
-        """What another terminal shows that was used with AWS before."""
+        """Runs `lines` in a separate shell that is already configured for AWS, and returns the output."""
         done = subprocess.run(
             ["bash", "-e", "-c", "\n".join(lines)], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60,
             env=plain_environment(
@@ -90,18 +90,18 @@ def dev(tmp_path: Path) -> Iterator[Callable[..., Dev]]:
         one.end()
 
 
-def runs(pid: int) -> bool:
-    """A process that nobody has asked for its status yet has no command line."""
+def is_running(pid: int) -> bool:
+    """A zombie process has an empty command line, and counts as ended."""
     try:
         return Path(f"/proc/{pid}/cmdline").read_bytes() != b""
     except FileNotFoundError:
         return False
 
 
-def test_the_printed_lines_reach_a_first_secret(dev: Callable[..., Dev]) -> None:
+def test_printed_commands_create_and_read_a_first_secret(dev: Callable[..., Dev]) -> None:
     running = dev()
     assert "Hello from Conclave" in running.shell(*running.lines)
-    # An AWS CLI that knows no AWS_ENDPOINT_URL would take the secret to AWS.
+    # An AWS CLI without support for AWS_ENDPOINT_URL would send the secret to AWS.
     assert all("--endpoint-url https://127.0.0.1:" in line for line in running.lines if "secretsmanager" in line)
     key = re.search(r"AWS_SECRET_ACCESS_KEY=(.*)", running.environment_file.read_text())
     assert key and key.group(1) not in running.text
@@ -117,11 +117,11 @@ def test_the_printed_lines_reach_a_first_secret(dev: Callable[..., Dev]) -> None
 
     node = running.pid()
     assert running.end() == 0
-    assert not runs(node)
+    assert not is_running(node)
     assert [path.name for path in running.scratch.iterdir() if path.name != ".aws"] == ["shown"]
 
 
-def test_clusters_that_start_at_once_choose_different_ports(tmp_path: Path, request: pytest.FixtureRequest) -> None:
+def test_concurrent_clusters_choose_different_ports(tmp_path: Path, request: pytest.FixtureRequest) -> None:
     def start(name: str) -> str:
         (tmp_path / name).mkdir()
         running = Dev(tmp_path / name, "--no-runner")
@@ -133,7 +133,7 @@ def test_clusters_that_start_at_once_choose_different_ports(tmp_path: Path, requ
 
 
 @LONG
-def test_a_directory_is_used_again(dev: Callable[..., Dev], tmp_path: Path) -> None:
+def test_directory_can_be_reused_after_a_crash(dev: Callable[..., Dev], tmp_path: Path) -> None:
     directory = tmp_path / "it's mine"
     first = dev("--directory", directory, "--nodes", "3")
     first.shell(*first.lines)
@@ -141,11 +141,11 @@ def test_a_directory_is_used_again(dev: Callable[..., Dev], tmp_path: Path) -> N
     nodes = [first.pid(number) for number in (1, 2, 3)] + [first.runner]
     assert "stop it first" in refusal(conclave("dev", "--directory", directory))
 
-    # It crashes, and its nodes end all the same.
+    # The nodes exit even if `conclave dev` crashes.
     assert first.end(signal.SIGKILL) == -signal.SIGKILL
-    wait_for(lambda: not any(map(runs, nodes)), STOP_SECONDS, "the end of the nodes")
+    wait_for(lambda: not any(map(is_running, nodes)), STOP_SECONDS, "the end of the nodes")
 
-    # Somebody has taken the port of the first node, and that at which the others know it.
+    # Occupy the first node's API port and peer port.
     taken = [occupy(first, 1, "listen"), occupy(first, 1, "peer-listen")]
     second = dev("--directory", directory)
     for server in taken:
@@ -159,10 +159,10 @@ def test_a_directory_is_used_again(dev: Callable[..., Dev], tmp_path: Path) -> N
 
 
 @LONG
-def test_an_audit_trail_goes_on_until_somebody_says_otherwise(dev: Callable[..., Dev], tmp_path: Path) -> None:
+def test_audit_trail_stays_on_until_it_is_turned_off(dev: Callable[..., Dev], tmp_path: Path) -> None:
     directory = tmp_path / "cluster"
 
-    def trails(*arguments: object, then: str = "", **environment: str) -> list:
+    def audit_states(*arguments: object, then: str = "", **environment: str) -> list:
         running = dev("--directory", directory, "--no-runner", *arguments, **environment)
         data = running.environment_file.parent / "node-1" / "data"
         status = conclave("cluster", "status", "--data-dir", data, "--format", "json")
@@ -170,17 +170,17 @@ def test_an_audit_trail_goes_on_until_somebody_says_otherwise(dev: Callable[...,
         assert running.end() == 0
         return [node.get("audit") for node in json.loads(status.stdout)["nodes"]]
 
-    assert trails() == ["on"]
-    assert trails(CONCLAVE_AUDIT="false") == ["off"]
-    assert trails("--nodes", 2, then="off") == ["on", "on"]
-    assert trails() == ["off", "off"]
-    assert trails(CONCLAVE_AUDIT="true") == ["on", "on"]
-    # As release 0.8.0 left a cluster that got its trail from the variable.
+    assert audit_states() == ["on"]
+    assert audit_states(CONCLAVE_AUDIT="false") == ["off"]
+    assert audit_states("--nodes", 2, then="off") == ["on", "on"]
+    assert audit_states() == ["off", "off"]
+    assert audit_states(CONCLAVE_AUDIT="true") == ["on", "on"]
+    # Simulate a cluster from release 0.8.0 whose trail was enabled by CONCLAVE_AUDIT.
     next(directory.glob("*/follows-audit-switch")).unlink()
-    assert trails() == ["on", "on"]
+    assert audit_states() == ["on", "on"]
 
 
-def test_a_trail_that_cannot_be_written_is_named_and_the_nodes_run(dev: Callable[..., Dev], tmp_path: Path) -> None:
+def test_unwritable_audit_trail_is_reported_and_nodes_still_run(dev: Callable[..., Dev], tmp_path: Path) -> None:
     arguments = ("--directory", tmp_path / "cluster", "--no-runner")
     first = dev(*arguments)
     trail = first.environment_file.parent / "node-1" / "data" / "audit"
@@ -192,7 +192,7 @@ def test_a_trail_that_cannot_be_written_is_named_and_the_nodes_run(dev: Callable
 
 
 @LONG
-def test_nodes_find_each_other_again_or_do_not_start(dev: Callable[..., Dev], tmp_path: Path) -> None:
+def test_restart_needs_the_old_peer_ports_and_replaces_a_lost_node(dev: Callable[..., Dev], tmp_path: Path) -> None:
     directory = tmp_path / "kept"
     first = dev("--directory", directory, "--nodes", "3")
     addresses = [(first.environment_file.parent / f"node-{number}" / "peer-listen").read_text() for number in (1, 2, 3)]
@@ -203,7 +203,7 @@ def test_nodes_find_each_other_again_or_do_not_start(dev: Callable[..., Dev], tm
         server.close()
     assert [(first.environment_file.parent / f"node-{number}" / "peer-listen").read_text() for number in (1, 2, 3)] == addresses
 
-    # A node that has lost its data is a new one, and what the others hold is there.
+    # A node that has lost its data joins as a new node, and the other nodes' data is still available.
     shutil.rmtree(first.environment_file.parent / "node-2" / "data")
     second = dev("--directory", directory)
     assert "is lost; to forget it: conclave cluster remove" in second.text
@@ -216,7 +216,7 @@ def occupy(running: Dev, node: int, name: str) -> socket.socket:
 
 
 @LONG
-def test_a_node_that_crashes_comes_back_and_one_that_is_stopped_does_not(dev: Callable[..., Dev]) -> None:
+def test_crashed_node_is_restarted_but_a_stopped_one_is_not(dev: Callable[..., Dev]) -> None:
     running = dev()
     crashed = running.pid()
     os.kill(crashed, signal.SIGKILL)
@@ -241,9 +241,9 @@ print(len(iam.list_access_keys(UserName="conclave-runner")["AccessKeyMetadata"])
 
 
 @LONG
-def test_a_runner_comes_and_goes_with_the_cluster(dev: Callable[..., Dev], tmp_path: Path) -> None:
+def test_runner_starts_and_stops_with_the_cluster(dev: Callable[..., Dev], tmp_path: Path) -> None:
     first = dev("--directory", tmp_path / "kept")
-    assert first.end() == 0 and not runs(first.runner)
+    assert first.end() == 0 and not is_running(first.runner)
     (first.environment_file.parent / "runner" / "credentials").unlink()
 
     second = dev("--directory", tmp_path / "kept")
@@ -263,7 +263,7 @@ def test_the_cluster_serves_without_its_runner(dev: Callable[..., Dev]) -> None:
 
 
 @LONG
-def test_a_region_that_follows_has_a_runner_with_the_key_of_its_home(tmp_path: Path) -> None:
+def test_follower_region_runner_uses_the_home_regions_key(tmp_path: Path) -> None:
     def script(name: str, *arguments: str) -> None:
         environment = plain_environment(CONCLAVE_STATE_DIR=str(tmp_path), CONCLAVE_VENV=str(TOOLS.parent), CONCLAVE_BINARY=executable())
         subprocess.run([REPOSITORY / "Cluster" / name, *arguments], env=environment, stdin=subprocess.DEVNULL, check=True, timeout=170)
@@ -277,10 +277,10 @@ def test_a_region_that_follows_has_a_runner_with_the_key_of_its_home(tmp_path: P
         assert keys == 1
     finally:
         script("down")
-    assert not any(map(runs, runners))
+    assert not any(map(is_running, runners))
 
 
-def test_other_peoples_directories_are_left_alone(tmp_path: Path) -> None:
+def test_unrelated_or_unusable_directories_are_left_untouched(tmp_path: Path) -> None:
     (tmp_path / "env").write_text("mine")
     assert "holds other things" in refusal(conclave("dev", "--directory", tmp_path))
     assert "Not a directory" in refusal(conclave("dev", "--directory", tmp_path / "env"))
@@ -289,26 +289,26 @@ def test_other_peoples_directories_are_left_alone(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("options", [["--nodes", "0"], ["--nodes", "10"], ["--region", "../x"], ["--account", "1"], ["--allow-url-host", "a/b"]])
-def test_bad_options_leave_nothing(tmp_path: Path, options: list) -> None:
+def test_invalid_options_leave_no_files(tmp_path: Path, options: list) -> None:
     refusal(conclave("dev", *options, TMPDIR=str(tmp_path)))
     assert not list(tmp_path.iterdir())
 
 
-def test_what_nobody_can_read_is_not_begun(tmp_path: Path) -> None:
-    """With standard output closed, the next file to be opened would get the key."""
+def test_nothing_is_created_if_stdout_is_closed(tmp_path: Path) -> None:
+    """With standard output closed, the next file opened would take its descriptor and receive the key."""
 
-    def closed(*arguments: Any) -> str:
+    def run_without_stdout(*arguments: Any) -> str:
         done = subprocess.run(
             ["bash", "-c", '"$@" >&-', "bash", executable(), *map(str, arguments)], env=plain_environment(TMPDIR=str(tmp_path)),
             stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, timeout=60)
         assert done.returncode == 1, done.stderr
         return done.stderr
 
-    assert "nothing was made" in closed("operator", "init", "--data-dir", tmp_path / "node", "--region", "us-east-1")
-    assert "standard output" in closed("dev")
+    assert "nothing was made" in run_without_stdout("operator", "init", "--data-dir", tmp_path / "node", "--region", "us-east-1")
+    assert "standard output" in run_without_stdout("dev")
     assert not list(tmp_path.iterdir())
 
 
-def test_it_tells_where_the_console_is(dev: Callable[..., Dev]) -> None:
+def test_output_includes_the_console_url(dev: Callable[..., Dev]) -> None:
     running = dev("--no-runner")
     assert running.shell(running.lines[0], 'printf %s "$AWS_ENDPOINT_URL/console"') in running.text

@@ -1,4 +1,4 @@
-"""Texts, codes and members of STS, KMS and IAM that are known from recordings of AWS."""
+"""Messages, error codes and response members of STS, KMS and IAM that are known from recorded AWS responses."""
 from __future__ import annotations
 
 import json
@@ -40,7 +40,7 @@ def iam(node):
     return node.client(service="iam")
 
 
-def test_kms_and_sts_quote_a_value_whole(kms, sts):
+def test_kms_and_sts_errors_quote_the_full_value(kms, sts):
     for call, members, value in [
         (kms.create_key, {"Tags": [{"TagKey": "k" * 129, "TagValue": "v"}]}, "k" * 129),
         (kms.create_key, {"Tags": [{"TagKey": "k", "TagValue": "v" * 257}]}, "v" * 257),
@@ -51,7 +51,7 @@ def test_kms_and_sts_quote_a_value_whole(kms, sts):
         assert error(call, **members)[1].startswith(f"1 validation error detected: Value '{value}' at ")
 
 
-def test_quotes_have_a_limit_for_the_whole_answer(kms):
+def test_quoted_values_share_one_size_limit_per_response(kms):
     assert f"Value '{'d' * 64} ...' at 'description'" in error(kms.create_key, Description="d" * 100_000)[1]
     message = error(kms.create_key, Tags=[{"TagKey": "k", "TagValue": "v" * 10_000}] * 10)[1]
     assert (message.count("v" * 10_000), message.count(" ...'")) == (1, 9)
@@ -70,7 +70,7 @@ def test_tokens_and_plaintext_are_never_quoted(kms, sts):
         assert error(call, **members)[1].startswith("1 validation error detected: Value at '")
 
 
-def test_retiring_an_unknown_grant_does_not_tell_whether_the_key_exists(node, kms):
+def test_retiring_an_unknown_grant_does_not_reveal_whether_the_key_exists(node, kms):
     key = make_key(node)
     refused = (
         f"User: arn:aws:iam::{ACCOUNT}:root is not authorized to perform: kms:RetireGrant on this resource because the resource does not exist in "
@@ -87,14 +87,14 @@ def test_a_role_arn_with_an_empty_part_is_invalid(node, arn):
     assert error(sts.assume_role_with_web_identity, WebIdentityToken="token", **members) == ("ValidationError", f"{arn} is invalid")
 
 
-def test_a_role_chain_is_decided_by_the_inherited_source_identity(node, iam):
+def test_role_chaining_checks_the_inherited_source_identity(node, iam):
     def role(wanted, trusted=ACCOUNT, **more):
         trust = {
             "Effect": "Allow", "Principal": {"AWS": trusted}, "Action": ["sts:AssumeRole", "sts:SetSourceIdentity"],
             "Condition": {"StringEquals": {"sts:SourceIdentity": wanted}, **more}}
-        made = iam.create_role(RoleName=new_name(""), AssumeRolePolicyDocument=policy(trust))["Role"]
-        iam.put_role_policy(RoleName=made["RoleName"], PolicyName="chain", PolicyDocument=policy({**READ, "Action": "sts:*"}))
-        return {**ROLE, "RoleArn": made["Arn"]}
+        created = iam.create_role(RoleName=new_name(""), AssumeRolePolicyDocument=policy(trust))["Role"]
+        iam.put_role_policy(RoleName=created["RoleName"], PolicyName="chain", PolicyDocument=policy({**READ, "Action": "sts:*"}))
+        return {**ROLE, "RoleArn": created["Arn"]}
 
     ann = user(node, "sts:*")
     first = as_somebody(node, ann.credentials, "sts").assume_role(SourceIdentity="alice", **role("alice"))
@@ -105,23 +105,23 @@ def test_a_role_chain_is_decided_by_the_inherited_source_identity(node, iam):
     assert sts.assume_role(**role("alice"))["SourceIdentity"] == "alice"
 
 
-def test_a_web_identity_is_told_the_arn_of_its_provider(node, sts, tmp_path):
+def test_web_identity_response_contains_the_provider_arn(node, sts, tmp_path):
     platform = Platform(node, tmp_path)
     assert platform.register().returncode == 0
     answer = sts.assume_role_with_web_identity(RoleArn=platform.role, RoleSessionName="pod", WebIdentityToken=platform.provider.token())
     assert answer["Provider"] == platform.arn
 
 
-def places(result):
+def positions(result):
     return [(each["SourcePolicyId"], *each["StartPosition"].values(), *each["EndPosition"].values()) for each in result["MatchedStatements"]]
 
 
-def test_the_simulator_says_where_each_statement_stands(iam):
+def test_simulator_reports_the_position_of_each_matched_statement(iam):
     tricky = {**READ, "Resource": ["*", 'arn:aws:s3:::}]\\"{\\']}
     lines = json.dumps({"Version": "2012-10-17", "Statement": [READ, {**READ, "Action": "s3:*"}, tricky]}, indent=2)
     one = json.dumps({"Version": "2012-10-17", "Statement": READ}, separators=(",", ":"))
     [result] = iam.simulate_custom_policy(PolicyInputList=[lines, one], ActionNames=[READ["Action"]])["EvaluationResults"]
-    assert places(result) == [("PolicyInputList.1", 3, 17, 8, 6), ("PolicyInputList.1", 13, 6, 21, 6), ("PolicyInputList.2", 1, 38, 1, len(one))]
+    assert positions(result) == [("PolicyInputList.1", 3, 17, 8, 6), ("PolicyInputList.1", 13, 6, 21, 6), ("PolicyInputList.2", 1, 38, 1, len(one))]
     assert "EvalDecisionDetails" not in result
 
     name = new_name("")
@@ -129,12 +129,12 @@ def test_the_simulator_says_where_each_statement_stands(iam):
     iam.put_user_policy(UserName=name, PolicyName="own", PolicyDocument=one)
     iam.attach_user_policy(UserName=name, PolicyArn=iam.create_policy(PolicyName=name, PolicyDocument=lines)["Policy"]["Arn"])
     [result] = iam.simulate_principal_policy(PolicySourceArn=arn, ActionNames=[READ["Action"]], ResourceArns=[SECRET])["EvaluationResults"]
-    assert places(result) == [(f"user_{name}_own", 1, 38, 1, len(one)), (name, 3, 17, 8, 6), (name, 13, 6, 21, 6)]
-    assert places(result["ResourceSpecificResults"][0]) == places(result)
+    assert positions(result) == [(f"user_{name}_own", 1, 38, 1, len(one)), (name, 3, 17, 8, 6), (name, 13, 6, 21, 6)]
+    assert positions(result["ResourceSpecificResults"][0]) == positions(result)
     assert result["EvalDecisionDetails"] == {}
 
 
-def test_the_simulator_tells_both_sides_of_a_call_across_accounts(iam):
+def test_simulator_reports_both_decisions_for_a_cross_account_call(iam):
     [result] = iam.simulate_custom_policy(
         PolicyInputList=[policy(READ)], ActionNames=[READ["Action"]], ResourceArns=[SECRET.replace(ACCOUNT, "000000000042")],
         ResourceOwner="arn:aws:iam::000000000042:root", CallerArn=f"arn:aws:iam::{ACCOUNT}:user/ann")["EvaluationResults"]

@@ -1,4 +1,4 @@
-"""Certificates and tokens in values, and the tag conclave:expires."""
+"""Expiry dates from certificates and tokens in secret values, and from the tag conclave:expires."""
 from __future__ import annotations
 
 import json
@@ -25,20 +25,20 @@ from support.waiting import wait_for
 pytestmark = pytest.mark.about("secrets")
 
 NOW, DAY = int(time.time()), 86_400
-FAR = NOW + 400 * DAY
+LATER = NOW + 400 * DAY
 TAG = "conclave:expires"
 KEY = ec.generate_private_key(ec.SECP256R1())
 KEY_TEXT = KEY.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()).decode()
 
 
-def moment(seconds: int) -> datetime:
+def utc(seconds: int) -> datetime:
     return datetime.fromtimestamp(seconds, timezone.utc)
 
 
 def certificate(end: int, start: int = NOW - 365 * DAY) -> str:
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "example.invalid")])
-    builder = x509.CertificateBuilder(name, name, KEY.public_key(), x509.random_serial_number()).not_valid_before(moment(start))
-    return builder.not_valid_after(moment(end)).sign(KEY, hashes.SHA256()).public_bytes(serialization.Encoding.PEM).decode()
+    builder = x509.CertificateBuilder(name, name, KEY.public_key(), x509.random_serial_number()).not_valid_before(utc(start))
+    return builder.not_valid_after(utc(end)).sign(KEY, hashes.SHA256()).public_bytes(serialization.Encoding.PEM).decode()
 
 
 def expiry(node: Node, secret: str, **options: Any) -> float | None:
@@ -75,30 +75,30 @@ def issuer(tmp_path_factory):
 
 @pytest.fixture
 def store(sm):
-    """Creates secrets, which are gone after the test, and their findings with them."""
-    made = []
+    """Creates secrets and deletes them after the test, which also clears their findings."""
+    created = []
 
     def create(value: str | bytes, **members: Any) -> str:
         members["SecretString" if isinstance(value, str) else "SecretBinary"] = value
-        made.append(sm.create_secret(Name=new_name(), **members)["ARN"])
-        return made[-1]
+        created.append(sm.create_secret(Name=new_name(), **members)["ARN"])
+        return created[-1]
 
     yield create
-    for arn in made:
+    for arn in created:
         sm.delete_secret(SecretId=arn, ForceDeleteWithoutRecovery=True)
 
 
-def test_what_has_a_date(node, store, issuer):
-    pem, token, beyond_2049 = certificate(FAR), issuer.token(exp=FAR + 1), 2_600_000_000
+def test_expiry_is_detected_in_certificates_and_tokens(node, store, issuer):
+    pem, token, beyond_2049 = certificate(LATER), issuer.token(exp=LATER + 1), 2_600_000_000
     dated = {
-        "a certificate": (pem, FAR),
-        "as bytes, with CR LF": (pem.replace("\n", "\r\n").encode(), FAR),
+        "a certificate": (pem, LATER),
+        "as bytes, with CR LF": (pem.replace("\n", "\r\n").encode(), LATER),
         "a four-digit year": (certificate(beyond_2049), beyond_2049),
-        "a chain behind its key": (KEY_TEXT + certificate(FAR + 9) + "subject=CN = Middle\n" + pem + certificate(FAR + 5), FAR),
-        "a token": (token + "\n", FAR + 1),
-        "a member": (json.dumps({"user": "app", "token": token}), FAR + 1),
-        "nested, with escapes": (json.dumps({"token": token, "tls": [{"crt": pem}]}).replace("/", "\\/").replace("+", "\\u002B"), FAR),
-        "the last of 130": (certificate(FAR + 1) * 129 + pem, FAR),
+        "a chain behind its key": (KEY_TEXT + certificate(LATER + 9) + "subject=CN = Middle\n" + pem + certificate(LATER + 5), LATER),
+        "a token": (token + "\n", LATER + 1),
+        "a member": (json.dumps({"user": "app", "token": token}), LATER + 1),
+        "nested, with escapes": (json.dumps({"token": token, "tls": [{"crt": pem}]}).replace("/", "\\/").replace("+", "\\u002B"), LATER),
+        "the last of 130": (certificate(LATER + 1) * 129 + pem, LATER),
     }
     undated = {
         "a key": KEY_TEXT, "a token without exp": issuer.token(exp=None), "a token in a sentence": f"It was {token} once.",
@@ -108,48 +108,48 @@ def test_what_has_a_date(node, store, issuer):
     assert [case for case, value in undated.items() if expiry(node, store(value))] == []
 
 
-def test_the_current_version_counts(node, sm, store):
+def test_expiry_follows_the_current_version(node, sm, store):
     first = new_token()
-    arn = store(certificate(FAR), ClientRequestToken=first)
-    sm.put_secret_value(SecretId=arn, SecretString=certificate(FAR + 1), VersionStages=["NEXT"])
-    assert expiry(node, arn) == FAR
-    sm.update_secret(SecretId=arn, SecretString=certificate(FAR + 2))
-    assert expiry(node, arn) == FAR + 2
+    arn = store(certificate(LATER), ClientRequestToken=first)
+    sm.put_secret_value(SecretId=arn, SecretString=certificate(LATER + 1), VersionStages=["NEXT"])
+    assert expiry(node, arn) == LATER
+    sm.update_secret(SecretId=arn, SecretString=certificate(LATER + 2))
+    assert expiry(node, arn) == LATER + 2
     plain = sm.put_secret_value(SecretId=arn, SecretString="plain")["VersionId"]
     assert expiry(node, arn) is None
     sm.update_secret_version_stage(SecretId=arn, VersionStage="AWSCURRENT", MoveToVersionId=first, RemoveFromVersionId=plain)
-    assert expiry(node, arn) == FAR
+    assert expiry(node, arn) == LATER
 
 
-def test_a_rotation_an_import_and_a_restore_note_the_date(node, sm, store, name, tmp_path):
+def test_rotation_import_and_restore_record_the_expiry(node, sm, store, name, tmp_path):
     arn, function = store("plain"), functions.register(node)
     sm.rotate_secret(SecretId=arn, RotationLambdaARN=function)
     for _ in range(4):
-        functions.Turn(node, function).work(certificate(FAR)).end()
-    assert expiry(node, arn) == FAR
+        functions.Turn(node, function).work(certificate(LATER)).end()
+    assert expiry(node, arn) == LATER
 
-    (tmp_path / "secrets.json").write_text(json.dumps({name: {"crt": certificate(FAR + 1)}}))
+    (tmp_path / "secrets.json").write_text(json.dumps({name: {"crt": certificate(LATER + 1)}}))
     assert functions.command(node, "import", "json", tmp_path / "secrets.json").returncode == 0
-    assert expiry(node, name) == FAR + 1
+    assert expiry(node, name) == LATER + 1
 
     operate(node, "operator", "snapshot", "save", tmp_path / "snapshot")
     operate(node, "operator", "snapshot", "restore-secret", name, "--from", tmp_path / "snapshot", "--as", f"{name}.back")
     operate(node, "operator", "rotate-keys")
-    assert expiry(node, f"{name}.back") == FAR + 1
+    assert expiry(node, f"{name}.back") == LATER + 1
 
 
-def test_replicas_have_the_date(regions, node, sm, name):
-    regions.replicated(name, certificate(FAR))
-    assert expiry(regions.away, name) == FAR
+def test_replicas_have_the_expiry_date(regions, node, sm, name):
+    regions.replicated(name, certificate(LATER))
+    assert expiry(regions.away, name) == LATER
 
-    other, primary = neighbour(node), sm.create_secret(Name=new_name(), SecretString=certificate(FAR + 1))["ARN"]
+    other, primary = neighbour(node), sm.create_secret(Name=new_name(), SecretString=certificate(LATER + 1))["ARN"]
     key = other.kms.create_key(Policy=key_policy(let(other.arn, "kms:*")))["KeyMetadata"]["Arn"]
     replica = other.sm.create_secret(Name=name, KmsKeyId=key, CrossAccountPrimaryARN=primary)["ARN"]
     sm.associate_cross_account_replica(SecretId=primary, CrossAccountReplicaARN=replica)
-    assert wait_for(lambda: expiry(node, replica, by=signer(node, other.credentials)), 30, "the replica's date") == FAR + 1
+    assert wait_for(lambda: expiry(node, replica, by=signer(node, other.credentials)), 30, "the replica's date") == LATER + 1
 
 
-def test_findings_begin_and_end(node, sm, store, issuer):
+def test_expiry_findings_are_raised_and_cleared(node, sm, store, issuer):
     def listed(code: str) -> list[str]:
         return [finding["subject"] for finding in findings.shown(node, code)]
 
@@ -164,7 +164,7 @@ def test_findings_begin_and_end(node, sm, store, issuer):
     store(certificate(NOW - DAY), Tags=[{"Key": TAG, "Value": "never"}])
     expiring = [
         store(issuer.token(iat=NOW - 5 * DAY, exp=NOW + 2 * DAY)),
-        store("plain", Tags=[{"Key": TAG, "Value": moment(NOW + 9 * DAY).strftime("%Y-%m-%d")}]),
+        store("plain", Tags=[{"Key": TAG, "Value": utc(NOW + 9 * DAY).strftime("%Y-%m-%d")}]),
         store(certificate(end)),
     ]
     mistyped, expired = store("plain", Tags=[{"Key": TAG, "Value": "31.12.2030"}]), store(certificate(NOW - DAY))
@@ -172,17 +172,17 @@ def test_findings_begin_and_end(node, sm, store, issuer):
     assert findings.wait_for_finding(node, "secret-expired", expired, confidential=True)["severity"] == "warning"
     assert findings.wait_for_finding(node, "expiry-tag-invalid", mistyped, confidential=True)["severity"] == "advice"
     last = findings.wait_for_finding(node, "secret-expiring", expiring[-1], confidential=True)
-    assert last["severity"] == "advice" and moment(end).strftime("%Y-%m-%dT%H:%M:%SZ") in last["text"]
-    assert last["expires"] == moment(end).strftime("%Y-%m-%dT%H:%M:%S.000Z")
+    assert last["severity"] == "advice" and utc(end).strftime("%Y-%m-%dT%H:%M:%SZ") in last["text"]
+    assert last["expires"] == utc(end).strftime("%Y-%m-%dT%H:%M:%S.000Z")
     assert (listed("secret-expiring"), listed("secret-expired"), findings.counted(node, "secret-expiring")) == (expiring, [expired], 3)
 
     everything = {*expiring, mistyped, expired}
     assert seen_by("secretsmanager:DescribeSecret") >= everything and not seen_by("secretsmanager:ListSecrets") & everything
     for file in filter(lambda path: path.is_file(), node.directory.rglob("*")):
         content = file.read_bytes()
-        assert struct.pack(">q", end * 1000) not in content and moment(end).strftime("%Y-%m-%dT%H:%M").encode() not in content, file
+        assert struct.pack(">q", end * 1000) not in content and utc(end).strftime("%Y-%m-%dT%H:%M").encode() not in content, file
 
-    sm.put_secret_value(SecretId=expired, SecretString=certificate(FAR))
+    sm.put_secret_value(SecretId=expired, SecretString=certificate(LATER))
     sm.tag_resource(SecretId=mistyped, Tags=[{"Key": TAG, "Value": "2999-12-31"}])
     sm.delete_secret(SecretId=expiring[0])
     sm.untag_resource(SecretId=expiring[1], TagKeys=[TAG])
@@ -191,7 +191,7 @@ def test_findings_begin_and_end(node, sm, store, issuer):
         findings.wait_for_no_finding(node, code, confidential=True)
 
 
-def test_a_long_list_is_counted_also_after_a_restart(regions, node, store):
+def test_long_list_of_findings_is_counted_after_a_restart(regions, node, store):
     arns = [store(certificate(NOW - (30 - number) * DAY)) for number in range(25)]
     node.stop()
     regions.start(node)
@@ -201,7 +201,7 @@ def test_a_long_list_is_counted_also_after_a_restart(regions, node, store):
 
 
 @LONG
-def test_beside_the_last_release(tmp_path):
+def test_expiry_is_compatible_with_the_previous_release(tmp_path):
     last = previous("--0.8")
     regions = Regions(tmp_path, away_binary=last)
     new, old = regions.home, regions.away
@@ -212,15 +212,15 @@ def test_beside_the_last_release(tmp_path):
         regions.start(old)
 
     try:
-        old.client().create_secret(Name="from-old", SecretString=certificate(FAR), AddReplicaRegions=[{"Region": HOME}])
-        new.client().create_secret(Name="from-new", SecretString=certificate(FAR), AddReplicaRegions=[{"Region": AWAY}])
+        old.client().create_secret(Name="from-old", SecretString=certificate(LATER), AddReplicaRegions=[{"Region": HOME}])
+        new.client().create_secret(Name="from-new", SecretString=certificate(LATER), AddReplicaRegions=[{"Region": AWAY}])
         for each in (new, old):
             regions.wait_until_delivered(each)
-        assert [expiry(each, secret) for each in (new, old) for secret in ("from-old", "from-new")] == [FAR, FAR, None, None]
+        assert [expiry(each, secret) for each in (new, old) for secret in ("from-old", "from-new")] == [LATER, LATER, None, None]
 
         operate(old, "cluster", "upgrade", "--hold")
         restart(new.binary)
-        value = certificate(FAR + 1)
+        value = certificate(LATER + 1)
         old.client().create_secret(Name="held", SecretString=value, Tags=[{"Key": TAG, "Value": "soon"}])
         operate(old, "operator", "snapshot", "save", tmp_path / "snapshot")
         operate(old, "operator", "snapshot", "restore-secret", "held", "--from", tmp_path / "snapshot", "--as", "back")
@@ -231,6 +231,6 @@ def test_beside_the_last_release(tmp_path):
         operate(old, "cluster", "upgrade", "--activate")
         assert expiry(old, "held") is None
         old.client().put_secret_value(SecretId="held", SecretString=value)
-        assert expiry(old, "held") == FAR + 1
+        assert expiry(old, "held") == LATER + 1
     finally:
         regions.end()

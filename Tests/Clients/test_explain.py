@@ -1,4 +1,4 @@
-"""`conclave access explain`: why a call is refused, or allowed, in the words of somebody who wants it otherwise."""
+"""`conclave access explain`: why a call is denied or allowed, and what would change the decision."""
 from __future__ import annotations
 
 import json
@@ -37,7 +37,7 @@ def allow(resource: str, **more: Any) -> dict:
 
 @pytest.fixture
 def user(node: Node) -> Callable[..., str]:
-    """Makes a user with a policy of its own, and tells its ARN."""
+    """Creates a user with an inline policy and returns its ARN."""
 
     def make(*statements: dict) -> str:
         name = new_name("")
@@ -60,8 +60,7 @@ def explain(node: Node, principal: str, action: str, resource: str, *more: str) 
     return json.loads(done.stdout)
 
 
-def test_the_answer_is_that_of_a_real_call(node, user, sm, secret):
-    # Whoever may read only this one is not told that there is a policy on it.
+def test_decision_matches_a_real_call(node, user, sm, secret):
     arn = user(allow("*"))
     key = iam(node).create_access_key(UserName=arn.split("/")[-1])["AccessKey"]
     own = node.client(aws_access_key_id=key["AccessKeyId"], aws_secret_access_key=key["SecretAccessKey"])
@@ -76,7 +75,7 @@ def test_the_answer_is_that_of_a_real_call(node, user, sm, secret):
     assert answer["decided_by"]["place"] == "statement 1 of the secret's own policy"
 
 
-def test_a_person_reads_what_to_do(node, user, secret):
+def test_text_output_says_what_to_change(node, user, secret):
     other = secret["ARN"].replace(secret["Name"], "other")
     arn = user(allow(other), allow("*", Condition={"StringEquals": {"aws:ResourceTag/team": "red"}}))
     done = run(node, arn, READ, secret["Name"])
@@ -98,7 +97,7 @@ What would change the answer:
 """)
 
 
-def test_the_proposed_policy_is_enough(node, user, secret):
+def test_proposed_policy_grants_access(node, user, secret):
     arn = user()
     proposal = explain(node, arn, READ, secret["Name"])["changes"][-1]
     iam(node).put_user_policy(
@@ -106,14 +105,14 @@ def test_the_proposed_policy_is_enough(node, user, secret):
     assert explain(node, arn, READ, secret["Name"])["decision"] == "allowed"
 
 
-def test_what_only_a_real_call_has_can_be_given(node, user, secret):
+def test_context_option_supplies_request_condition_keys(node, user, secret):
     arn = user(allow("*"), {**allow("*"), "Effect": "Deny", "Condition": {"NotIpAddress": {"aws:SourceIp": "10.0.0.0/8"}}})
     assert "--context aws:SourceIp=VALUE" in run(node, arn, READ, secret["Name"]).stdout
     for address, decision in (("10.1.2.3", "allowed"), ("192.0.2.1", "explicit_deny")):
         assert explain(node, arn, READ, secret["Name"], "--context", f"aws:SourceIp={address}")["decision"] == decision
 
 
-def test_the_root_and_a_closed_account(node, secret):
+def test_root_is_allowed_unless_its_account_is_disabled(node, secret):
     assert explain(node, f"arn:aws:iam::{ACCOUNT}:root", READ, secret["Name"])["decision"] == "allowed"
     closed = json.loads(conclave("account", "create", "--data-dir", node.data, "--format", "json").stdout)["account"]
     assert conclave("account", "disable", closed, "--data-dir", node.data).returncode == 0
@@ -121,7 +120,7 @@ def test_the_root_and_a_closed_account(node, secret):
     assert answer["decision"] == "account_disabled" and f"conclave account enable {closed}" in answer["changes"][0]
 
 
-def test_a_value_under_the_default_key_is_for_its_own_account(node, sm, secret):
+def test_value_under_the_default_key_is_not_shared_across_accounts(node, sm, secret):
     account = json.loads(conclave("account", "create", "--data-dir", node.data, "--format", "json").stdout)
     other = node.client(aws_access_key_id=account["access_key_id"], aws_secret_access_key=account["secret_access_key"])
     root = f"arn:aws:iam::{account['account']}:root"
@@ -152,13 +151,13 @@ def test_a_value_under_the_default_key_is_for_its_own_account(node, sm, secret):
         (f"arn:aws:iam::{ACCOUNT}:root", READ, "db", ["--context", "SourceIp=1"], "'SourceIp' is not a condition key: write it as policies do"),
     ],
 )
-def test_a_refusal_says_what_to_do(node, principal, action, resource, more, sentence):
+def test_invalid_arguments_get_a_helpful_error(node, principal, action, resource, more, sentence):
     assert sentence in refusal(run(node, principal, action, resource, *more))
 
 
 @LONG
-def test_five_commands_lead_to_an_application_that_reads_one_secret(node, tmp_path):
-    """Those of docs/use/access.md, as they stand there."""
+def test_documented_commands_let_an_application_read_one_secret(node, tmp_path):
+    """Runs the five commands from docs/use/access.md as written."""
     text = (Path(__file__).parents[2] / "docs/use/access.md").read_text()
     section = text.split("## One application, one secret")[1].split("## ")[0]
     commands = [line.strip() for line in section.replace("\\\n", " ").splitlines() if line.startswith("    ")]

@@ -1,4 +1,4 @@
-"""`conclave access explain` decides as the real call does, whoever calls and whatever the policies are."""
+"""`conclave access explain` reaches the same decision as the real call, for any caller and any policies."""
 from __future__ import annotations
 
 import random
@@ -17,12 +17,12 @@ pytestmark = pytest.mark.about("explain")
 
 MANAGED = "arn:aws:iam::aws:policy/AdministratorAccess"
 ROOT = f"arn:aws:iam::{ACCOUNT}:root"
-# The Parameter Store tells of a secret that it may not read by a ValidationException.
+# Parameter Store returns a ValidationException for a referenced secret that the caller may not read.
 REFUSALS = {"AccessDenied", "AccessDeniedException", "NotAuthorizedException", "ValidationException"}
 
 
 class Scene:
-    """One thing of each kind, with tags, and two callers who share a managed policy."""
+    """One tagged resource of each kind, and two callers who share a managed policy."""
 
     def __init__(self, node):
         self.node, self.iam, self.name = node, node.client(service="iam"), new_name("")
@@ -46,7 +46,7 @@ class Scene:
         self.clients = {}
 
     def calls(self):
-        """Action, resource and members. None changes what the next one finds."""
+        """Returns (action, resource, members) for each call. No call changes state that a later one depends on."""
         name, kms = self.name, f"arn:aws:kms:{self.node.region}:{ACCOUNT}:"
         parameter = f"/aws/reference/secretsmanager/{name}"
         roles = (self.role, self.role.replace("/apps", ""), self.role + "-gone")
@@ -105,51 +105,51 @@ def scene(node):
 
 
 @pytest.mark.parametrize("caller", [0, 1], ids=["user", "session"])
-def test_with_every_right(scene, caller):
+def test_explain_agrees_when_everything_is_allowed(scene, caller):
     assert scene.differences(list(scene.callers)[caller], statement("Allow", "*")) == []
 
 
-def test_with_rights_on_conditions(scene):
+def test_explain_agrees_on_conditional_permissions(scene):
     facts = [fact for fact in scene.conditions() if not {"aws:ResourceAccount", "aws:PrincipalType", "aws:ResourceTag/team"} & set(fact)]
     assert scene.differences(next(iter(scene.callers)), *(statement("Allow", "*", Condition={"StringEquals": fact}) for fact in facts)) == []
 
 
-def test_without_the_second_right_that_a_call_needs(scene):
+def test_explain_agrees_when_a_second_required_permission_is_denied(scene):
     denials = statement("Deny", [READ, "secretsmanager:PutResourcePolicy"]), statement("Deny", "kms:UpdateAlias", scene.key)
     assert scene.differences(next(iter(scene.callers)), statement("Allow", "*"), *denials) == []
 
 
 @pytest.mark.parametrize("seed", [0, 1, *long_cases(*range(2, 10))])
-def test_with_random_policies(scene, seed):
-    dice = random.Random(seed)
+def test_explain_agrees_on_random_policies(scene, seed):
+    rng = random.Random(seed)
     actions = [action for action, _, _ in scene.calls()]
     resources = [scene.secret, scene.key, scene.role, scene.function, MANAGED, "arn:aws:kms:*:*:alias/*", "arn:aws:ssm:*:*:*"]
 
-    def some(effect):
-        made = statement(effect, dice.choice(["*", dice.sample(actions, 6)]), dice.choice(["*", dice.sample(resources, 3)]))
-        if effect == "Deny" or dice.random() < 0.6:
-            made["Condition"] = {dice.choice(["StringEquals", "StringEquals", "StringNotEquals"]): dice.choice(scene.conditions())}
-        return made
+    def random_statement(effect):
+        result = statement(effect, rng.choice(["*", rng.sample(actions, 6)]), rng.choice(["*", rng.sample(resources, 3)]))
+        if effect == "Deny" or rng.random() < 0.6:
+            result["Condition"] = {rng.choice(["StringEquals", "StringEquals", "StringNotEquals"]): rng.choice(scene.conditions())}
+        return result
 
-    statements = [some(effect) for effect in ("Allow", "Allow", "Allow", "Deny")]
-    assert scene.differences(dice.choice(list(scene.callers)), *statements) == [], statements
+    statements = [random_statement(effect) for effect in ("Allow", "Allow", "Allow", "Deny")]
+    assert scene.differences(rng.choice(list(scene.callers)), *statements) == [], statements
 
 
-def test_tags_of_a_session_need_the_consent_of_the_role(node, scene):
+def test_session_tags_must_be_allowed_by_the_trust_policy(node, scene):
     ann = user(node, "sts:*")
     sts = as_somebody(node, ann.credentials, "sts")
     assert outcome(sts.assume_role, RoleArn=scene.role, RoleSessionName="session", Tags=[{"Key": "a", "Value": "b"}]) == "AccessDenied"
     assert explain(node, ann.arn, "sts:TagSession", scene.role)["decision"] == "implicit_deny"
 
 
-def test_a_function_of_another_account_is_out_of_reach(node, scene):
+def test_function_of_another_account_is_denied(node, scene):
     other = neighbour(node)
     node.client(service="lambda").add_permission(FunctionName=scene.function, StatementId="other", Action="lambda:GetFunction", Principal=other.arn)
     assert outcome(as_somebody(node, other.credentials, "lambda").get_function, FunctionName=scene.function) == "AccessDeniedException"
     assert explain(node, other.arn, "lambda:GetFunction", scene.function)["reason"] == "Functions can only be reached from their own account."
 
 
-def test_short_names_are_spelled_out(node, scene):
+def test_short_names_are_expanded(node, scene):
     ann = user(node, "*").arn
     for action, resource, whole in [
         ("GetSecretValue", scene.name, (READ, scene.secret)),
@@ -166,5 +166,5 @@ def test_short_names_are_spelled_out(node, scene):
     assert f"2 callers have the name '{scene.name}': give an ARN, such as {scene.bounded} or" in refusal(run(node, scene.name, READ, "db"))
 
 
-def test_what_a_grant_decides_is_not_guessed(node, scene):
+def test_explain_refuses_an_action_that_a_grant_decides(node, scene):
     assert "is decided by the grant" in refusal(run(node, ROOT, "kms:RetireGrant", scene.key))

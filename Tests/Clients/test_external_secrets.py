@@ -1,4 +1,6 @@
-"""The calls that External Secrets Operator 2.9 makes of Secrets Manager, replayed with the rights that docs/use/pods.md gives its role."""
+"""Replays the Secrets Manager calls of External Secrets Operator 2.9, with the permissions that docs/use/pods.md gives
+its role.
+"""
 from __future__ import annotations
 
 import json
@@ -24,14 +26,14 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("secretsmanager", "iam")
 
-(RIGHTS,) = re.findall(r"--policy-document '([^']+)'", "".join(blocks("docs/use/pods.md", "With External Secrets Operator")))
+(ROLE_POLICY,) = re.findall(r"--policy-document '([^']+)'", "".join(blocks("docs/use/pods.md", "With External Secrets Operator")))
 MANAGED = {"managed-by": "external-secrets"}
-# The same for every secret.
+# The operator uses this version ID for every secret that it creates.
 FIRST_VERSION = "00000000-0000-0000-0000-000000000001"
 DEFAULT_KEY = "alias/aws/secretsmanager"
 
 
-def listed(tags: dict) -> list:
+def tag_list(tags: dict) -> list:
     return [{"Key": key, "Value": value} for key, value in tags.items()]
 
 
@@ -40,7 +42,7 @@ def content(answer: dict) -> bytes:
 
 
 class Store:
-    """A SecretStore with `auth.jwt`. Each method is one refresh, and begins with a new session."""
+    """A SecretStore with `auth.jwt`. Each method replays one refresh and starts with a new session."""
 
     def __init__(self, node: Node, folder: Path) -> None:
         self.node, self.provider = node, IdentityProvider(folder, "kubernetes.example.org")
@@ -51,7 +53,7 @@ class Store:
         trust = document("sts:AssumeRoleWithWebIdentity", Principal={"Federated": provider}, Condition=account)
         self.role = self.iam.create_role(RoleName="app", AssumeRolePolicyDocument=trust)["Role"]["Arn"]
         assert conclave("access", "grant", "--role", "app", "--read", "prod/*", **node.client_environment()).returncode == 0
-        self.iam.put_role_policy(RoleName="app", PolicyName="external-secrets", PolicyDocument=RIGHTS)
+        self.iam.put_role_policy(RoleName="app", PolicyName="external-secrets", PolicyDocument=ROLE_POLICY)
         self.token = self.provider.token()
 
     def allow(self, *actions: str) -> None:
@@ -75,7 +77,7 @@ class Store:
         return {name: content(sm.get_secret_value(SecretId=name, VersionStage="AWSCURRENT")) for name in names if re.search(pattern, name)}
 
     def find(self, path: str | None = None, **tags: str) -> dict:
-        """It never looks at `Errors`."""
+        """Like the operator, this ignores `Errors` in the response."""
         filters = [{"Key": key, "Values": [value]} for tag in tags.items() for key, value in zip(("tag-key", "tag-value"), tag)]
         filters += [{"Key": "name", "Values": [path]}] if path else []
         sm, found, more = self.client(), {}, {}
@@ -93,18 +95,18 @@ class Store:
         try:
             found = sm.describe_secret(SecretId=name)
         except sm.exceptions.ResourceNotFoundException:
-            made = sm.create_secret(
+            created = sm.create_secret(
                 Name=name, ClientRequestToken=FIRST_VERSION, KmsKeyId=DEFAULT_KEY, Description="secret 'managed-by:external-secrets'",
-                Tags=listed(tags), **payload, **({"AddReplicaRegions": replicas} if replicas else {}))
+                Tags=tag_list(tags), **payload, **({"AddReplicaRegions": replicas} if replicas else {}))
             if policy:
-                sm.put_resource_policy(SecretId=made["ARN"], ResourcePolicy=policy, BlockPublicPolicy=True)
+                sm.put_resource_policy(SecretId=created["ARN"], ResourcePolicy=policy, BlockPublicPolicy=True)
             return
         arn, present = found["ARN"], {tag["Key"]: tag["Value"] for tag in found["Tags"]}
         current = content(sm.get_secret_value(SecretId=name))
         if present.keys() - tags.keys():
             sm.untag_resource(SecretId=arn, TagKeys=sorted(present.keys() - tags.keys()))
         if tags.items() - present.items():
-            sm.tag_resource(SecretId=arn, Tags=listed(tags))
+            sm.tag_resource(SecretId=arn, Tags=tag_list(tags))
         if not policy:
             sm.delete_resource_policy(SecretId=arn)
         elif json.loads(sm.get_resource_policy(SecretId=arn).get("ResourcePolicy", "{}")) != json.loads(policy):
@@ -124,13 +126,13 @@ class Store:
 
 @pytest.fixture(scope="module")
 def store(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Store]:
-    """Without an audit trail, whose anchors are entries of the log."""
+    """Auditing is off, because its anchors would add Raft log entries."""
     node = Node(tmp_path_factory.mktemp("node"), options=["--ops-listen", "127.0.0.1:0", "--audit", "false"])
     try:
         node.init()
-        made = Store(node.start(), node.directory)
-        made.allow("GetResourcePolicy", "PutResourcePolicy")
-        yield made
+        secret_store = Store(node.start(), node.directory)
+        secret_store.allow("GetResourcePolicy", "PutResourcePolicy")
+        yield secret_store
     finally:
         node.end()
 
@@ -139,7 +141,7 @@ def policy_for(store: Store, action: str) -> str:
     return document(f"secretsmanager:{action}", Resource="*", Principal={"AWS": store.role})
 
 
-def test_a_refresh_that_finds_no_change_writes_nothing_to_the_log(store: Store) -> None:
+def test_refresh_without_changes_writes_nothing_to_the_log(store: Store) -> None:
     admin, value = store.node.client(), new_value()
     read, plain, guarded = names = "prod/quiet/db", "pushed/quiet/plain", "pushed/quiet/guarded"
     admin.create_secret(Name=read, SecretString=value)
@@ -150,10 +152,10 @@ def test_a_refresh_that_finds_no_change_writes_nothing_to_the_log(store: Store) 
         store.push(guarded, value, policy=policy_for(store, "DescribeSecret"))
 
     def last_entry() -> float:
-        """Once the first reads of the day and the role's first use are in the log."""
+        """Returns the commit index once the last-accessed dates and the role's last use are in the log."""
         wait_for(lambda: all("LastAccessedDate" in admin.describe_secret(SecretId=name) for name in names), 30, "the dates of the reads")
         wait_for(lambda: store.iam.get_role(RoleName="app")["Role"].get("RoleLastUsed"), 30, "the role's last use")
-        admin.tag_resource(SecretId=read, Tags=listed({"mark": str(time.monotonic())}))
+        admin.tag_resource(SecretId=read, Tags=tag_list({"mark": str(time.monotonic())}))
         return metrics(store.node)["conclave_raft_commit_index"]
 
     def entries_of_a_refresh() -> float:
@@ -163,19 +165,20 @@ def test_a_refresh_that_finds_no_change_writes_nothing_to_the_log(store: Store) 
 
     refresh()
     refresh()
-    # A young node has entries of its own to write. A refresh that writes would write each time.
+    # A new node writes entries of its own, so one quiet refresh is enough: a refresh that writes would do so every
+    # time.
     assert any(entries_of_a_refresh() == 0 for _ in range(5))
 
 
 def test_an_external_secret_reads_versions_and_tags(store: Store) -> None:
     admin, name, old, new = store.node.client(), new_name("prod/"), new_value(), new_value()
-    first = admin.create_secret(Name=name, SecretString=old, Tags=listed({"team": "shop"}))["VersionId"]
+    first = admin.create_secret(Name=name, SecretString=old, Tags=tag_list({"team": "shop"}))["VersionId"]
     admin.put_secret_value(SecretId=name, SecretString=new)
     assert [store.read(name, version).decode() for version in ("AWSCURRENT", "AWSPREVIOUS", f"uuid/{first}")] == [new, old, old]
-    assert store.client().describe_secret(SecretId=name)["Tags"] == listed({"team": "shop"})
+    assert store.client().describe_secret(SecretId=name)["Tags"] == tag_list({"team": "shop"})
 
 
-def test_a_parameter_store_needs_the_rights_that_the_page_links_to(store: Store) -> None:
+def test_parameter_store_needs_the_documented_permissions(store: Store) -> None:
     name, value = new_name("/prod/app/"), new_value()
     store.node.client(service="ssm").put_parameter(Name=name, Value=value, Type="SecureString")
     ssm = as_somebody(store.node, store.session(), service="ssm")
@@ -187,8 +190,8 @@ def test_a_parameter_store_needs_the_rights_that_the_page_links_to(store: Store)
     assert [found["Value"] for found in ssm.get_parameters_by_path(Path="/prod/app", Recursive=True, WithDecryption=True)["Parameters"]] == [value]
 
 
-def test_only_a_secret_that_is_gone_counts_as_absent(store: Store) -> None:
-    """For ResourceNotFoundException, the operator may delete the Secret in Kubernetes."""
+def test_only_a_nonexistent_secret_is_reported_as_not_found(store: Store) -> None:
+    """On ResourceNotFoundException, the operator may delete the Kubernetes Secret."""
     admin, name, foreign = store.node.client(), new_name("prod/"), new_name("other/")
     with refusal("ResourceNotFoundException"):
         store.read(name)
@@ -201,15 +204,15 @@ def test_only_a_secret_that_is_gone_counts_as_absent(store: Store) -> None:
         store.read(name)
 
 
-def test_find_gets_all_pages_and_leaves_out_what_the_role_may_not_read(store: Store) -> None:
+def test_find_reads_all_pages_and_omits_unreadable_secrets(store: Store) -> None:
     admin, folder, team = store.node.client(), new_name("prod/") + "/", new_name("")
     values = {f"{folder}{number}": new_value().encode() for number in range(25)}
     for name, value in {**values, new_name("other/"): b"not for this role"}.items():
-        admin.create_secret(Name=name, SecretBinary=value, Tags=listed({"team": team}))
+        admin.create_secret(Name=name, SecretBinary=value, Tags=tag_list({"team": team}))
     assert store.find(folder) == store.find(team=team) == store.find(folder, team=team) == store.find_by_name(f"^{folder}") == values
 
 
-def test_a_push_secret_from_creation_to_deletion(store: Store) -> None:
+def test_push_secret_creates_updates_and_deletes(store: Store) -> None:
     admin, binary, text, value = store.node.client(), new_name("pushed/"), new_name("pushed/"), new_value()
     store.push(binary, value, team="shop", tier="1")
     store.push(text, value, as_string=True, policy=policy_for(store, "DescribeSecret"))
@@ -227,13 +230,13 @@ def test_a_push_secret_from_creation_to_deletion(store: Store) -> None:
 
     store.delete(text, RecoveryWindowInDays=7)
     assert "DeletedDate" in admin.describe_secret(SecretId=text)
-    # The same name and token again, with another value.
+    # Reuse the same name and token with a different value.
     store.delete(binary, ForceDeleteWithoutRecovery=True)
     store.push(binary, changed)
     assert store.read(binary, f"uuid/{FIRST_VERSION}").decode() == changed
 
 
-def test_a_store_may_assume_a_further_role_with_session_tags(store: Store) -> None:
+def test_store_can_assume_a_second_role_with_session_tags(store: Store) -> None:
     name, value = new_name("teams/shop/"), new_value()
     store.node.client().create_secret(Name=name, SecretString=value)
     trust = document(["sts:AssumeRole", "sts:TagSession"], Principal={"AWS": store.role})
@@ -243,7 +246,7 @@ def test_a_store_may_assume_a_further_role_with_session_tags(store: Store) -> No
     sts = as_somebody(store.node, store.session(), "sts")
 
     def read(**tags: str) -> str:
-        session = sts.assume_role(RoleArn=role, RoleSessionName="external-secrets-provider-aws", Tags=listed(tags))["Credentials"]
+        session = sts.assume_role(RoleArn=role, RoleSessionName="external-secrets-provider-aws", Tags=tag_list(tags))["Credentials"]
         return as_somebody(store.node, session).get_secret_value(SecretId=name, VersionStage="AWSCURRENT")["SecretString"]
 
     assert read(esoNamespace="shop", esoStoreName="conclave", esoStoreKind="SecretStore") == value
@@ -251,13 +254,13 @@ def test_a_store_may_assume_a_further_role_with_session_tags(store: Store) -> No
         read()
 
 
-def test_a_token_with_further_audiences_is_refused(store: Store) -> None:
+def test_token_with_extra_audiences_is_rejected(store: Store) -> None:
     with pytest.raises(Exception, match="InvalidIdentityToken"):
         store.session(store.provider.token(aud=["sts.amazonaws.com", "other"]))
 
 
 @LONG
-def test_a_push_secret_with_a_replica(tmp_path: Path) -> None:
+def test_push_secret_creates_and_removes_a_replica(tmp_path: Path) -> None:
     regions = Regions(tmp_path)
     try:
         store, first, second, value = Store(regions.home, tmp_path), "pushed/first", "pushed/second", new_value()

@@ -1,6 +1,8 @@
-"""Findings of seals, backups, rotations and roles that take time to show. One node has all the faults at once, so the waits overlap.
+"""Findings about seals, backups, rotations and roles that take time to appear. One node has all the faults at once, so
+the waits overlap.
 
-The other findings are checked by the tests that cause their faults: in test_backups, test_regions, test_database_rotation and others.
+Other findings are checked by the tests that cause their faults: test_backups, test_regions, test_database_rotation and
+others.
 """
 from __future__ import annotations
 
@@ -16,10 +18,10 @@ from support.marks import LONG
 from support.node import ACCOUNT, Node, new_value
 from support.operator import conclave
 from support.runner import running
-from support.seals import operator, said
+from support.seals import operator, stdout_of
 from support.waiting import wait_for
 from test_backups import schedule
-from test_status import on_a_terminal
+from test_status import run_in_terminal
 
 pytestmark = pytest.mark.about("seals", "backups", "rotation", "iam")
 
@@ -28,7 +30,8 @@ PROVIDER = {
     "Effect": "Allow", "Action": "sts:AssumeRoleWithWebIdentity", "Principal": {"Federated": f"arn:aws:iam::{ACCOUNT}:oidc-provider/id.example.org"}}
 
 
-class Troubled:
+# A node with open roles, a rotation without a runner, a lost seal key and a missing snapshot directory.
+class FaultyNode:
     def __init__(self, directory: Path) -> None:
         self.snapshots, self.away, self.key = directory / "snapshots", directory / "unmounted", directory / "outside.key"
         self.snapshots.mkdir()
@@ -52,27 +55,27 @@ class Troubled:
 
         advice = wait_for_finding(node, "seal-key-with-data")["advice"]
         for command in advice.replace("FILE", str(self.key)).replace("ITS_DIRECTORY", str(node.data)).split(" && "):
-            said(conclave(*shlex.split(command)[1:]))
+            stdout_of(conclave(*shlex.split(command)[1:]))
         self.key.rename(self.key.with_suffix(".lost"))
 
 
 @pytest.fixture(scope="module")
-def troubled(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Troubled]:
-    made = Troubled(tmp_path_factory.mktemp("troubled"))
+def troubled(tmp_path_factory: pytest.TempPathFactory) -> Iterator[FaultyNode]:
+    faulty_node = FaultyNode(tmp_path_factory.mktemp("troubled"))
     try:
-        made.begin()
-        yield made
+        faulty_node.begin()
+        yield faulty_node
     finally:
-        made.node.end()
+        faulty_node.node.end()
 
 
-def test_a_fresh_node_gets_only_advice_and_following_it_ends_it(troubled: Troubled) -> None:
+def test_new_node_has_only_advice_findings_which_clear_when_followed(troubled: FaultyNode) -> None:
     assert {finding["severity"] for finding in troubled.fresh} == {"advice"}
     for code in ("backup-unscheduled", "seal-key-with-data"):
         wait_for_no_finding(troubled.node, code)
 
 
-def test_roles_that_name_nobody(troubled: Troubled) -> None:
+def test_roles_that_trust_everyone_raise_findings(troubled: FaultyNode) -> None:
     node, (accounts, subjects) = troubled.node, troubled.roles
     assert "Every account" in wait_for_finding(node, "role-open", accounts)["text"]
     finding = wait_for_finding(node, "role-open", subjects)
@@ -84,7 +87,7 @@ def test_roles_that_name_nobody(troubled: Troubled) -> None:
     wait_for_no_finding(node, "role-open")
 
 
-def test_the_key_of_the_only_seal_is_gone(troubled: Troubled) -> None:
+def test_missing_key_of_the_only_seal_raises_a_critical_finding(troubled: FaultyNode) -> None:
     finding = wait_for_finding(troubled.node, "seal-failing", "seal outside of node 1")
     assert finding["severity"] == "critical" and "put it back" in finding["text"] and "do not restart" in finding["text"]
     assert operator(troubled.node, "seal", "test").returncode == 1
@@ -94,7 +97,7 @@ def test_the_key_of_the_only_seal_is_gone(troubled: Troubled) -> None:
 
 
 @LONG
-def test_the_snapshot_directory_is_gone(troubled: Troubled) -> None:
+def test_missing_snapshot_directory_raises_a_finding(troubled: FaultyNode) -> None:
     finding = wait_for_finding(troubled.node, "backup-missing", "node 1")
     assert "No such file" in finding["text"]
     troubled.away.rename(troubled.snapshots)
@@ -103,11 +106,11 @@ def test_the_snapshot_directory_is_gone(troubled: Troubled) -> None:
 
 
 @LONG
-def test_a_rotation_without_a_runner_becomes_overdue(troubled: Troubled, tmp_path: Path) -> None:
+def test_a_rotation_without_a_runner_becomes_overdue(troubled: FaultyNode, tmp_path: Path) -> None:
     node = troubled.node
     assert wait_for_finding(node, "rotation-overdue", troubled.secret)["advice"] == f"conclave rotation show {troubled.secret}"
     assert wait_for_finding(node, "rotation-no-runner", f"account {ACCOUNT}")["advice"] == "conclave function runner --work-dir ~/conclave-runner"
-    assert "\x1b[33mwaiting\x1b[0m" in on_a_terminal("rotation", "list", **{**node.client_environment(), "TERM": "xterm", "NO_COLOR": ""})
+    assert "\x1b[33mwaiting\x1b[0m" in run_in_terminal("rotation", "list", **{**node.client_environment(), "TERM": "xterm", "NO_COLOR": ""})
     with running(node, tmp_path):
         for code in ("rotation-no-runner", "rotation-overdue"):
             wait_for_no_finding(node, code)

@@ -1,4 +1,4 @@
-"""Clients that sign otherwise than botocore, and proxies between a client and the node."""
+"""Clients that sign requests differently from botocore, and proxies between a client and the node."""
 from __future__ import annotations
 
 import json
@@ -16,7 +16,7 @@ pytestmark = pytest.mark.about("kernel")
 
 @pytest.fixture(params=FOREIGN_CLIENTS, ids=lambda client: client.name)
 def foreign(request, node):
-    """Signs as one of these clients does."""
+    """Returns a function that signs requests as the parametrized client does."""
 
     def sign(operation, members, signer=None):
         return request.param.sign(signer or node.signer, operation, json.dumps(members).encode(), node.host)
@@ -36,8 +36,8 @@ def test_other_sdks_are_refused_with_a_wrong_key(node, foreign):
     assert_refused(ask(node, request), INVALID_SIGNATURE, MISMATCH)
 
 
-def test_what_routes_a_request_is_checked_although_it_is_not_signed(node, foreign):
-    """Nobody on the way can have a request read as one of another protocol."""
+def test_unsigned_content_type_is_still_checked(node, foreign):
+    """An intermediary cannot make the node parse a request as a different protocol."""
     request = foreign("ListSecrets", {})
     for other in ("application/x-amz-json-1.0", "application/json", "application/x-www-form-urlencoded"):
         assert ask(node, request.with_header("Content-Type", other)).status in (400, 403, 404)
@@ -52,12 +52,12 @@ def test_what_routes_a_request_is_checked_although_it_is_not_signed(node, foreig
     ],
     ids=["CloudFront", "AWS load balancer", "nginx"],
 )
-def test_headers_that_a_proxy_adds_after_signing(node, read, added):
+def test_headers_added_by_a_proxy_after_signing_are_accepted(node, read, added):
     assert ask(node, read(unsigned=added)).status == 200
 
 
-def test_a_host_that_a_proxy_has_changed_is_named_in_the_log(own_node):
-    """nginx with a plain `proxy_pass`: the client signs the name of the proxy, and the node gets its own."""
+def test_host_header_changed_by_a_proxy_is_logged(own_node):
+    """With a plain nginx `proxy_pass`, the client signs the proxy's host name, but the node receives its own."""
     request = own_node.sign("ListSecrets", {}, host="secrets.example.org")
     assert own_node.send(request.render()).status == 200
     answer = own_node.send(request.with_header("Host", own_node.host).render())

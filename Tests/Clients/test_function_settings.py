@@ -1,4 +1,4 @@
-"""The optional settings of a function: those that are only stored, those that are refused, and its KMS key."""
+"""A function's optional settings: the ones that are only stored, the ones that are rejected, and its KMS key."""
 from __future__ import annotations
 
 import json
@@ -58,7 +58,7 @@ def test_settings_stay_until_they_are_changed_or_removed(node, functions):
         "LogFormat": "JSON", "ApplicationLogLevel": "INFO", "SystemLogLevel": "INFO", "LogGroup": f"/aws/lambda/{found['FunctionName']}"}
 
 
-def test_empty_protections_and_settings_for_images_and_versions_are_accepted(node, functions):
+def test_empty_security_settings_and_image_and_version_settings_are_accepted(node, functions):
     code, image = {"ZipFile": zipped({"a.py": ""}), "SourceKMSKeyArn": ""}, {"EntryPoint": ["a"], "Command": ["b"], "WorkingDirectory": "/c"}
     arn = functions.create_function(
         FunctionName=new_name("f"), Role=make_role(node), Runtime="python3.12", Handler="a.b", Code=code, CodeSigningConfigArn="",
@@ -68,7 +68,7 @@ def test_empty_protections_and_settings_for_images_and_versions_are_accepted(nod
     assert not {"ImageConfigResponse", *empty} & set(functions.update_function_configuration(FunctionName=arn, **empty))
 
 
-def test_a_promise_that_cannot_be_kept_is_refused(node, functions):
+def test_unsupported_or_invalid_settings_are_rejected(node, functions):
     code = {"ZipFile": zipped({"a.py": ""})}
     members = {"FunctionName": new_name("f"), "Role": make_role(node), "Runtime": "python3.12", "Handler": "a.b", "Code": code}
     for wrong, words in (
@@ -88,7 +88,7 @@ def test_a_promise_that_cannot_be_kept_is_refused(node, functions):
         functions.get_function(FunctionName=members["FunctionName"])
 
 
-def test_the_key_decides_who_sets_and_sees_the_variables(node, functions):
+def test_kms_key_controls_who_can_set_and_read_variables(node, functions):
     key = make_key(node)
     arn = register(node, variables=VARIABLES, KMSKeyArn=key)
     found = functions.get_function_configuration(FunctionName=arn)
@@ -111,7 +111,7 @@ def test_the_key_decides_who_sets_and_sees_the_variables(node, functions):
     assert keyless.get_function_configuration(FunctionName=arn)["Environment"] == {"Variables": VARIABLES}
 
 
-def test_a_key_policy_can_allow_the_key_for_lambda_alone(node):
+def test_key_policy_can_restrict_the_key_to_lambda(node):
     name = new_name("f")
     condition = {
         "kms:ViaService": f"lambda.{node.region}.amazonaws.com",
@@ -134,9 +134,9 @@ def test_a_function_gets_its_variables_unless_its_key_is_disabled_or_denied(node
 
     def failure() -> str:
         with ThreadPoolExecutor(1) as pool:
-            asked = pool.submit(functions.invoke, FunctionName=arn)
-            wait_for(lambda: receive(node, arn) == [] and asked.done(), 60, "the invocation to fail")
-            return json.load(asked.result()["Payload"])["errorMessage"]
+            invocation = pool.submit(functions.invoke, FunctionName=arn)
+            wait_for(lambda: receive(node, arn) == [] and invocation.done(), 60, "the invocation to fail")
+            return json.load(invocation.result()["Payload"])["errorMessage"]
 
     kms.disable_key(KeyId=key)
     assert f"unable to decrypt the environment variables: {key} is disabled" in failure()
@@ -145,7 +145,7 @@ def test_a_function_gets_its_variables_unless_its_key_is_disabled_or_denied(node
     assert "explicit deny" in failure()
 
 
-def test_each_use_of_the_key_is_on_record_under_the_key(make_node):
+def test_each_key_use_is_audited_under_the_key(make_node):
     node = make_node(options=AUDITED).start()
     functions, key = node.client(service="lambda"), make_key(node)
     arn = register(node, variables=VARIABLES, KMSKeyArn=key)
@@ -164,7 +164,7 @@ def test_each_use_of_the_key_is_on_record_under_the_key(make_node):
         assert details[name]["keyRefused"] == f"kms:Decrypt on {key}" and "keysUsed" not in details[name]
 
 
-def test_while_the_upgrade_is_held_the_last_release_can_run_every_function(make_node):
+def test_previous_release_can_run_every_function_while_the_upgrade_is_held(make_node):
     last = previous("--0.8")
     node = make_node(binary=last).start()
     assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0

@@ -1,4 +1,6 @@
-"""A node that makes no progress is not healthy: its state hangs, its disk is slow, or its log conflicts with the leader's."""
+"""A node that makes no progress is unhealthy: its state store hangs, its disk is slow, or its log conflicts with the
+leader's.
+"""
 from __future__ import annotations
 
 import json
@@ -22,11 +24,11 @@ pytestmark = pytest.mark.about("kernel")
 
 @pytest.fixture
 def cluster(tmp_path):
-    made = Cluster(tmp_path, options=WATCHED)
+    new_cluster = Cluster(tmp_path, options=WATCHED)
     try:
-        yield made.start()
+        yield new_cluster.start()
     finally:
-        made.end()
+        new_cluster.end()
 
 
 def restart(cluster: Cluster, node, environment: dict) -> None:
@@ -35,7 +37,7 @@ def restart(cluster: Cluster, node, environment: dict) -> None:
     cluster.wait_until_healthy()
 
 
-def test_a_leader_whose_state_hangs_fails_health_and_hands_over(cluster, tmp_path):
+def test_leader_with_a_hung_state_store_is_unhealthy_and_steps_down(cluster, tmp_path):
     _, (node, other) = cluster.leader_and_others()
     number, trigger, name = cluster.number(node), tmp_path / "trigger", new_name()
     restart(cluster, node, failing_syncs("state/data.mdb", trigger, seconds=600))
@@ -60,7 +62,7 @@ def test_a_leader_whose_state_hangs_fails_health_and_hands_over(cluster, tmp_pat
 
 
 @LONG
-def test_a_slow_disk_is_a_finding(cluster, tmp_path):
+def test_slow_disk_raises_a_finding(cluster, tmp_path):
     leader, (node, _) = cluster.leader_and_others()
     number, trigger = cluster.number(node), tmp_path / "trigger"
     restart(cluster, node, failing_syncs(".wal", trigger, seconds=3))
@@ -74,8 +76,10 @@ def test_a_slow_disk_is_a_finding(cluster, tmp_path):
     assert [(finding["subject"], finding["severity"]) for finding in findings.shown(leader, "disk-slow")] == [(f"node {number}", "warning")]
 
 
-def lose_a_confirmed_write(cluster: Cluster, name: str) -> tuple:
-    """Only the first node has the secret afterwards, because the third gets an older directory back. Returns the first node and its id."""
+def lose_a_committed_write(cluster: Cluster, name: str) -> tuple:
+    """Rolls the third node back to an older data directory, so that only the first node has the secret. Returns the
+    first node and its ID.
+    """
     first, second, third = cluster.nodes
     number = cluster.number(first)
     assert third.stop() == 0
@@ -97,16 +101,16 @@ def lose_a_confirmed_write(cluster: Cluster, name: str) -> tuple:
     return first, number
 
 
-def test_a_node_whose_confirmed_write_the_others_have_lost_stays_out_and_keeps_it(cluster, tmp_path):
+def test_node_with_a_committed_write_the_others_lost_stays_out_and_keeps_it(cluster, tmp_path):
     name, snapshot = new_name(), tmp_path / "kept"
-    first, number = lose_a_confirmed_write(cluster, name)
+    first, number = lose_a_committed_write(cluster, name)
     second = cluster.nodes[1]
     finding = wait_for_finding(second, "log-conflict", f"node {number}")
     assert finding["severity"] == "critical" and f"Keep the data directory of node {number}" in finding["advice"]
     assert not is_healthy(first)
     assert "No further node may be lost" in conclave("cluster", "status", "--data-dir", second.data).stdout
 
-    # Without the others, the node can only know it from its disk.
+    # With the other nodes down, the node can only learn of the conflict from its own disk.
     for node in cluster.nodes:
         node.kill()
     first.start(same_port=True)
@@ -129,9 +133,9 @@ def test_a_node_whose_confirmed_write_the_others_have_lost_stays_out_and_keeps_i
 
 
 @LONG
-def test_a_cluster_can_be_recovered_from_the_node_with_the_conflict(cluster):
+def test_cluster_can_be_recovered_from_the_conflicting_node(cluster):
     name = new_name()
-    first, number = lose_a_confirmed_write(cluster, name)
+    first, number = lose_a_committed_write(cluster, name)
     wait_for_finding(first, "log-conflict", f"node {number}")
     cluster.end()
     done = conclave("cluster", "recover", "--accept-data-loss", "--data-dir", first.data)

@@ -1,4 +1,5 @@
-"""What `--help` and the man pages say. test_readme.py checks that the commands and flags in the examples exist."""
+"""The content of `--help` and the man pages. test_readme.py checks that the commands and flags in the examples exist.
+"""
 from __future__ import annotations
 
 import json
@@ -15,17 +16,17 @@ from support.operator import conclave
 pytestmark = pytest.mark.about("kernel")
 
 
-def commands(command: dict, path: tuple[str, ...] = ()):
+def leaf_commands(command: dict, path: tuple[str, ...] = ()):
     children = [child for child in command.get("subcommands", []) if child["commandName"] != "help"]
     if not children:
         yield path, command
     for child in children:
-        yield from commands(child, (*path, child["commandName"]))
+        yield from leaf_commands(child, (*path, child["commandName"]))
 
 
-def test_every_command_has_an_example_and_names_no_level() -> None:
+def test_every_command_has_an_example_and_mentions_no_feature_level() -> None:
     dump = conclave("--experimental-dump-help").stdout
-    for path, command in commands(json.loads(dump)["command"]):
+    for path, command in leaf_commands(json.loads(dump)["command"]):
         assert f"conclave {' '.join(path)}" in command.get("discussion", "").partition("Example:\n")[2], path
     assert not re.search(r"(?i)feature level|\blevel \d", dump)
 

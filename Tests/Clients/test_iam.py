@@ -30,7 +30,7 @@ def allow(action: Any, resource: Any = "*") -> str:
 
 
 def client(node: Node, service: str, key: dict | None = None) -> Any:
-    """Of the account's root, or of whom an access key belongs to."""
+    """Returns a client for the owner of `key`, or for the account's root by default."""
     return boto3.client(
         service, region_name=node.region, endpoint_url=node.endpoint, verify=node.ca_file,
         aws_access_key_id=key["AccessKeyId"] if key else node.access_key_id,
@@ -53,7 +53,7 @@ def iam(node: Node) -> Any:
 
 @pytest.fixture
 def new() -> Iterator[str]:
-    """Names that no other test uses."""
+    """Yields unique names that no other test uses."""
     return iter(lambda: f"iam-{uuid.uuid4().hex[:12]}", None)
 
 
@@ -84,7 +84,7 @@ def test_a_user_may_do_what_its_policies_allow(node: Node, iam: Any, sm: Any, se
     assert refusal(reader.get_secret_value, SecretId=secret["Name"])[0] == "UnrecognizedClientException"
 
 
-def test_a_group_lends_its_policies(node: Node, iam: Any, secret: dict, value: str, user: str, key: dict, new: Iterator[str]) -> None:
+def test_group_policies_apply_to_members(node: Node, iam: Any, secret: dict, value: str, user: str, key: dict, new: Iterator[str]) -> None:
     group = iam.create_group(GroupName=next(new))["Group"]["GroupName"]
     policy = iam.create_policy(PolicyName=next(new), PolicyDocument=allow("secretsmanager:*"))["Policy"]["Arn"]
     iam.attach_group_policy(GroupName=group, PolicyArn=policy)
@@ -97,8 +97,8 @@ def test_a_group_lends_its_policies(node: Node, iam: Any, secret: dict, value: s
     assert "no permissions boundary allows" in refusal(reader.get_secret_value, SecretId=secret["Name"])[1]
 
 
-def test_a_right_can_depend_on_the_request(node: Node, iam: Any, user: str, key: dict, new: Iterator[str]) -> None:
-    """Somebody may make users and give them rights, but none beyond a boundary."""
+def test_permissions_can_depend_on_request_conditions(node: Node, iam: Any, user: str, key: dict, new: Iterator[str]) -> None:
+    """A delegated administrator may create users and attach policies, but only within a permissions boundary."""
     limit = iam.create_policy(PolicyName=next(new), PolicyDocument=allow("s3:*"))["Policy"]["Arn"]
     everything = "arn:aws:iam::aws:policy/AdministratorAccess"
     statements = [
@@ -110,26 +110,26 @@ def test_a_right_can_depend_on_the_request(node: Node, iam: Any, user: str, key:
     iam.put_user_policy(UserName=user, PolicyName="make", PolicyDocument=json.dumps(document))
     own = client(node, "iam", key)
 
-    made = {"UserName": next(new), "Path": "/team/"}
+    new_user = {"UserName": next(new), "Path": "/team/"}
     start = f"User: arn:aws:iam::{ACCOUNT}:user/{user} is not authorized to perform: iam:"
-    arn = f"arn:aws:iam::{ACCOUNT}:user/team/{made['UserName']}"
-    assert refusal(own.create_user, **made)[1].startswith(f"{start}CreateUser on resource: {arn} because")
-    made["PermissionsBoundary"] = limit
-    assert refusal(own.create_user, Tags=[{"Key": "a", "Value": ""}], **made)[1].startswith(f"{start}TagUser on resource: {arn} because")
-    own.create_user(**made)
-    own.attach_user_policy(UserName=made["UserName"], PolicyArn=limit)
-    denied = refusal(own.attach_user_policy, UserName=made["UserName"], PolicyArn=everything)[1]
-    assert denied == f"{start}AttachUserPolicy on resource: user {made['UserName']} with an explicit deny in an identity-based policy"
-    # Its own boundary is another, or none.
+    arn = f"arn:aws:iam::{ACCOUNT}:user/team/{new_user['UserName']}"
+    assert refusal(own.create_user, **new_user)[1].startswith(f"{start}CreateUser on resource: {arn} because")
+    new_user["PermissionsBoundary"] = limit
+    assert refusal(own.create_user, Tags=[{"Key": "a", "Value": ""}], **new_user)[1].startswith(f"{start}TagUser on resource: {arn} because")
+    own.create_user(**new_user)
+    own.attach_user_policy(UserName=new_user["UserName"], PolicyArn=limit)
+    denied = refusal(own.attach_user_policy, UserName=new_user["UserName"], PolicyArn=everything)[1]
+    assert denied == f"{start}AttachUserPolicy on resource: user {new_user['UserName']} with an explicit deny in an identity-based policy"
+    # The caller's own user does not have that boundary.
     assert refusal(own.attach_user_policy, UserName=user, PolicyArn=limit)[0] == "AccessDenied"
     assert refusal(own.delete_user, UserName=user)[0] == "AccessDenied"
-    own.detach_user_policy(UserName=made["UserName"], PolicyArn=limit)
-    own.delete_user(UserName=made["UserName"])
+    own.detach_user_policy(UserName=new_user["UserName"], PolicyArn=limit)
+    own.delete_user(UserName=new_user["UserName"])
     assert refusal(own.get_account_summary)[1].startswith(f"{start}GetAccountSummary on resource: * because")
 
 
-def test_a_new_name_needs_a_right_of_its_own(node: Node, iam: Any, user: str, key: dict, new: Iterator[str]) -> None:
-    """So nobody moves a user out of reach, or gives it the name of another one's policies."""
+def test_renaming_needs_permission_on_the_new_name(node: Node, iam: Any, user: str, key: dict, new: Iterator[str]) -> None:
+    """Otherwise a caller could move a user out of reach, or give it a name that other policies refer to."""
     start, path = f"arn:aws:iam::{ACCOUNT}:", f"/{next(new)}/"
     iam.put_user_policy(UserName=user, PolicyName="team", PolicyDocument=allow("iam:Update*", [f"{start}user{path}*", f"{start}group{path}*"]))
     own, name = client(node, "iam", key), next(new)
@@ -143,21 +143,21 @@ def test_a_new_name_needs_a_right_of_its_own(node: Node, iam: Any, user: str, ke
         assert f"iam:Update{kind} on resource: {start}{kind.lower()}/{name}-2 because" in message
 
 
-def test_who_hands_out_a_role_must_be_allowed_to_pass_it(node: Node, iam: Any, user: str, key: dict, new: Iterator[str]) -> None:
+def test_adding_a_role_to_an_instance_profile_needs_pass_role(node: Node, iam: Any, user: str, key: dict, new: Iterator[str]) -> None:
     role, profile = next(new), next(new)
     arn = iam.create_role(RoleName=role, AssumeRolePolicyDocument=json.dumps(TRUST))["Role"]["Arn"]
     iam.create_instance_profile(InstanceProfileName=profile)
     iam.put_user_policy(UserName=user, PolicyName="add", PolicyDocument=allow("iam:AddRoleToInstanceProfile"))
     add = client(node, "iam", key).add_role_to_instance_profile
     assert f"iam:PassRole on resource: {arn} because" in refusal(add, InstanceProfileName=profile, RoleName=role)[1]
-    to_machines = {"StringEquals": {"iam:PassedToService": "ec2.amazonaws.com"}}
-    statement = {"Effect": "Allow", "Action": "iam:PassRole", "Resource": arn, "Condition": to_machines}
+    to_ec2 = {"StringEquals": {"iam:PassedToService": "ec2.amazonaws.com"}}
+    statement = {"Effect": "Allow", "Action": "iam:PassRole", "Resource": arn, "Condition": to_ec2}
     iam.put_user_policy(UserName=user, PolicyName="pass", PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": statement}))
     add(InstanceProfileName=profile, RoleName=role)
 
 
-def test_the_last_use_of_keys_and_roles_is_known(own_node: Node, new: Iterator[str]) -> None:
-    """It is written down about a second after the first use, and once a minute from then on."""
+def test_last_use_of_keys_and_roles_is_recorded(own_node: Node, new: Iterator[str]) -> None:
+    """The last use is stored about a second after the first use, and once a minute from then on."""
     iam, name = client(own_node, "iam"), next(new)
     user = iam.create_user(UserName=name)["User"]["Arn"]
     trust = {"Version": "2012-10-17", "Statement": {"Effect": "Allow", "Principal": {"AWS": user}, "Action": "sts:AssumeRole"}}
@@ -178,18 +178,18 @@ def test_the_last_use_of_keys_and_roles_is_known(own_node: Node, new: Iterator[s
     assert (last["UserName"], last["AccessKeyLastUsed"]["ServiceName"], last["AccessKeyLastUsed"]["Region"]) == (name, "sts", own_node.region)
 
 
-def test_who_names_no_user_means_itself(node: Node, iam: Any, user: str, key: dict) -> None:
+def test_omitted_user_name_means_the_caller(node: Node, iam: Any, user: str, key: dict) -> None:
     iam.put_user_policy(UserName=user, PolicyName="self", PolicyDocument=allow("iam:*", f"arn:aws:iam::{ACCOUNT}:user/{user}"))
     own = client(node, "iam", key)
     assert own.get_user()["User"]["UserName"] == user
     assert [one["AccessKeyId"] for one in own.list_access_keys()["AccessKeyMetadata"]] == [key["AccessKeyId"]]
-    # Whether somebody exists does not show.
+    # The error does not reveal whether the entity exists.
     code, message = refusal(own.get_role, RoleName="no-such-role")
     assert code == "AccessDenied"
     assert message.startswith(f"User: arn:aws:iam::{ACCOUNT}:user/{user} is not authorized to perform: iam:GetRole on resource: role no-such-role")
 
 
-def test_parallel_keys_keep_the_quota(node: Node, iam: Any, user: str) -> None:
+def test_concurrent_key_creation_respects_the_quota(node: Node, iam: Any, user: str) -> None:
     def make(_: int) -> str | None:
         try:
             client(node, "iam").create_access_key(UserName=user)
@@ -203,9 +203,9 @@ def test_parallel_keys_keep_the_quota(node: Node, iam: Any, user: str) -> None:
     assert set(outcomes) == {None, "LimitExceeded"}
 
 
-def test_documents_come_back_as_they_were(iam: Any, new: Iterator[str]) -> None:
+def test_policy_documents_are_returned_unchanged(iam: Any, new: Iterator[str]) -> None:
     role = next(new)
-    # With blanks, a plus sign and a member order that no parser would keep.
+    # The document has extra whitespace, a plus sign and a member order that no parser would preserve.
     document = '{"Version" : "2012-10-17",\n "Statement": {"Resource": "arn:aws:s3:::a+b/*", "Effect":"Allow","Action":["s3:GetObject"]}}'
     iam.create_role(RoleName=role, AssumeRolePolicyDocument=json.dumps(TRUST), Description="for tests")
     iam.put_role_policy(RoleName=role, PolicyName="a+b", PolicyDocument=document)
@@ -226,8 +226,8 @@ def test_paginators_and_waiters(iam: Any, new: Iterator[str]) -> None:
     assert [[one["UserName"] for one in page["Users"]] for page in pages] == [names[:2], names[2:4], names[4:]]
 
 
-def test_a_user_of_terraform_comes_and_goes(iam: Any, new: Iterator[str]) -> None:
-    """What `aws_iam_user` with `force_destroy` calls."""
+def test_terraform_user_lifecycle(iam: Any, new: Iterator[str]) -> None:
+    """Replays the calls of `aws_iam_user` with `force_destroy`."""
     name, other = next(new), next(new)
     iam.create_user(UserName=name, Path="/", Tags=[{"Key": "Team", "Value": "core"}])
     iam.update_user(UserName=name, NewUserName=other, NewPath="/x/")
@@ -250,29 +250,29 @@ def test_a_user_of_terraform_comes_and_goes(iam: Any, new: Iterator[str]) -> Non
         iam.get_user(UserName=other)
 
 
-def test_a_managed_policy_of_terraform_changes(iam: Any, new: Iterator[str]) -> None:
-    """What `aws_iam_policy` calls, with its sixth version."""
+def test_terraform_managed_policy_updates(iam: Any, new: Iterator[str]) -> None:
+    """Replays the calls of `aws_iam_policy` up to its sixth version."""
     arn = iam.create_policy(PolicyName=next(new), Description="", PolicyDocument=allow("s3:*"))["Policy"]["Arn"]
     assert "Description" not in iam.get_policy(PolicyArn=arn)["Policy"]
     for number in range(2, 7):
         versions = iam.list_policy_versions(PolicyArn=arn)["Versions"]
         if len(versions) == 5:
             iam.delete_policy_version(PolicyArn=arn, VersionId=versions[-1]["VersionId"])
-        made = iam.create_policy_version(PolicyArn=arn, PolicyDocument=allow(f"s3:Get{number}"), SetAsDefault=True)["PolicyVersion"]
-        assert (made["VersionId"], made["IsDefaultVersion"]) == (f"v{number}", True)
+        created = iam.create_policy_version(PolicyArn=arn, PolicyDocument=allow(f"s3:Get{number}"), SetAsDefault=True)["PolicyVersion"]
+        assert (created["VersionId"], created["IsDefaultVersion"]) == (f"v{number}", True)
     document = iam.get_policy_version(PolicyArn=arn, VersionId="v6")["PolicyVersion"]["Document"]
     assert document["Statement"][0]["Action"] == "s3:Get6"
 
 
-def test_the_rest_of_a_cluster_set_up(iam: Any, new: Iterator[str]) -> None:
-    """An identity provider for pods, an instance profile, the alias: what eksctl and Terraform make besides."""
+def test_oidc_provider_instance_profile_and_account_alias(iam: Any, new: Iterator[str]) -> None:
+    """The other resources that eksctl and Terraform create when they set up a cluster."""
     host = f"{next(new)}.example.com"
     provider = iam.create_open_id_connect_provider(Url=f"https://{host}:443/id/A", ClientIDList=["sts.amazonaws.com"], ThumbprintList=["a" * 40])
     arn = provider["OpenIDConnectProviderArn"]
     assert arn == f"arn:aws:iam::{ACCOUNT}:oidc-provider/{host}/id/A"
     assert iam.get_open_id_connect_provider(OpenIDConnectProviderArn=arn)["ClientIDList"] == ["sts.amazonaws.com"]
     assert arn in [one["Arn"] for one in iam.list_open_id_connect_providers()["OpenIDConnectProviderList"]]
-    # AWS sends no text with this one.
+    # AWS sends no message with this error.
     assert refusal(iam.create_open_id_connect_provider, Url=f"http://{host}") == ("InvalidInput", None)
 
     role, profile = next(new), next(new)
@@ -288,7 +288,7 @@ def test_the_rest_of_a_cluster_set_up(iam: Any, new: Iterator[str]) -> None:
     assert role in [one["RoleName"] for one in roles]
 
 
-def test_the_simulator_decides_as_the_server_does(iam: Any, user: str) -> None:
+def test_simulator_matches_the_servers_decisions(iam: Any, user: str) -> None:
     iam.put_user_policy(UserName=user, PolicyName="read", PolicyDocument=allow("secretsmanager:Get*"))
     arn = iam.get_user(UserName=user)["User"]["Arn"]
     results = iam.simulate_principal_policy(PolicySourceArn=arn, ActionNames=["secretsmanager:GetSecretValue", "secretsmanager:DeleteSecret"])
@@ -299,7 +299,7 @@ def test_the_simulator_decides_as_the_server_does(iam: Any, user: str) -> None:
 
 
 @LONG
-def test_the_cli(node: Node, new: Iterator[str], tmp_path: Path) -> None:
+def test_aws_cli_manages_users(node: Node, new: Iterator[str], tmp_path: Path) -> None:
     def aws(*arguments: str) -> dict:
         done = subprocess.run(
             [str(Path(sys.executable).with_name("aws")), "iam", *arguments, "--output", "json"],

@@ -1,4 +1,4 @@
-"""An idle, healthy cluster is quiet: in its audit trail, in its metrics, and for Prometheus."""
+"""An idle, healthy cluster produces no audit records, few metrics and no Prometheus alerts."""
 from __future__ import annotations
 
 import json
@@ -32,7 +32,7 @@ def test_empty_polls_are_counted_but_neither_recorded_nor_timed(make_node, tmp_p
         assert records(node, "--action", "ReceiveInvocations") == []
         assert metrics(node)[f"conclave_request_duration_seconds_count{{{POLLS}}}"] == 0
 
-        # A poll that hands out credentials is on record, and so is one that is refused.
+        # A poll is audited if it hands out credentials or is rejected.
         account = Account(node)
         account.invoke(account.function("conclave.generated"))
         wait_for(lambda: records(node, "--action", "ReceiveInvocations"), 30, "the record of a claim", every=0.2)
@@ -41,7 +41,7 @@ def test_empty_polls_are_counted_but_neither_recorded_nor_timed(make_node, tmp_p
     assert [record.get("errorCode") for record in records(node, "--action", "ReceiveInvocations")] == [None, "ValidationException"]
 
 
-def test_every_operation_has_a_histogram_but_finite_buckets_only_once_it_was_called(make_node):
+def test_histogram_has_finite_buckets_only_after_the_first_call(make_node):
     node = make_node(options=WATCHED).start()
     node.client().list_secrets()
     samples = metrics(node)
@@ -56,7 +56,7 @@ def test_every_operation_has_a_histogram_but_finite_buckets_only_once_it_was_cal
     assert len(samples) < 1_200 + 3 * operation_count
 
 
-def test_the_size_of_the_trail_is_that_of_its_folder(make_node):
+def test_audit_bytes_metric_equals_the_folder_size(make_node):
     node = make_node(options=WATCHED).start()
 
     def is_equal() -> bool:
@@ -66,12 +66,12 @@ def test_the_size_of_the_trail_is_that_of_its_folder(make_node):
 
 
 @pytest.mark.real
-def test_prometheus_has_nothing_to_say_of_an_idle_cluster_with_a_runner(tmp_path):
-    """Without their `for`, the rules fire as soon as their condition holds."""
+def test_idle_cluster_with_a_runner_fires_no_alert(tmp_path):
+    """With `for` set to zero, the rules fire as soon as their condition holds."""
     promtool = find_promtool()
     rules = yaml.safe_load((REPOSITORY / "Deploy" / "watch" / "alerts.yaml").read_text())
     for group in rules["groups"]:
-        # This one extrapolates six hours of the machine's disk, which other tests fill.
+        # ConclaveDiskFillsUp extrapolates the machine's disk usage over six hours, and other tests fill that disk.
         group["rules"] = [{**rule, "for": "0s"} for rule in group["rules"] if rule["alert"] != "ConclaveDiskFillsUp"]
     (tmp_path / "alerts.yaml").write_text(yaml.safe_dump(rules))
     address = f"127.0.0.1:{free_ports(1)[0]}"
@@ -96,7 +96,7 @@ def test_prometheus_has_nothing_to_say_of_an_idle_cluster_with_a_runner(tmp_path
                     polled = f"sum(increase(conclave_requests_total{{{POLLS}}}[5m])) > 30 and count(up == 1) == 3"
                     wait_for(lambda: prometheus.poll() is not None or query(polled), 180, "half a minute of polls", every=1)
                     assert prometheus.poll() is None, (tmp_path / "prometheus.log").read_text()
-                    # Earlier, Prometheus may not have seen every node yet.
+                    # Check only the last 15 seconds: before that, Prometheus may not have scraped every node.
                     assert query("last_over_time(ALERTS[15s])") == []
                     assert query("sum(changes(conclave_audit_records_total[15s])) == 0")
                 finally:

@@ -1,4 +1,4 @@
-"""`conclave import`: secrets come into a running node from files, and from another cluster as from AWS."""
+"""`conclave import` into a running node: from files, and from another cluster that stands in for AWS."""
 from __future__ import annotations
 
 import json
@@ -15,8 +15,8 @@ from support.stages import versions
 pytestmark = pytest.mark.about("import")
 
 
-def take(node: Node, *arguments: object, **environment: str) -> tuple[int, dict[str, str]]:
-    """The exit status, and what became of each secret. Nothing that is printed may have a value in it."""
+def run_import(node: Node, *arguments: object, **environment: str) -> tuple[int, dict[str, str]]:
+    """Returns the exit status and each secret's result. Also checks that the output contains no secret value."""
     done = conclave("import", *arguments, "--format", "json", **{**node.client_environment(), **environment})
     assert done.stdout and MARKER not in done.stdout + done.stderr, done.stderr
     assert done.stderr == "", done.stderr
@@ -30,35 +30,35 @@ def values(node: Node) -> dict[str, str]:
     return {name: client.get_secret_value(SecretId=name)["SecretString"] for name in names}
 
 
-def test_a_file_of_variables(own_node: Node, tmp_path: Path) -> None:
+def test_import_from_an_env_file(own_node: Node, tmp_path: Path) -> None:
     file, password, key = tmp_path / ".env", new_value(), new_value("\nsecond line")
     text = f"# of the app\r\nexport DB_PASSWORD={password}\r\nKEY='{key}'\r\nEMPTY=\r\n{MARKER} is lost\r\n"
     file.write_bytes(text.encode("utf-16"))
     refused = {"p/EMPTY": "refused is empty", "line 6": "refused is not NAME=VALUE"}
 
-    def told(*options: str) -> dict[str, str]:
-        status, secrets = take(own_node, "env", file, "--prefix", "p/", *options)
+    def results(*options: str) -> dict[str, str]:
+        status, secrets = run_import(own_node, "env", file, "--prefix", "p/", *options)
         assert status == 1 and all(secrets.pop(name).startswith(reason) for name, reason in refused.items())
         return secrets
 
-    assert told("--dry-run") == {"p/DB_PASSWORD": "created", "p/KEY": "created"} and values(own_node) == {}
-    assert told() == {"p/DB_PASSWORD": "created", "p/KEY": "created"}
+    assert results("--dry-run") == {"p/DB_PASSWORD": "created", "p/KEY": "created"} and values(own_node) == {}
+    assert results() == {"p/DB_PASSWORD": "created", "p/KEY": "created"}
     assert values(own_node) == {"p/DB_PASSWORD": password, "p/KEY": key}
-    assert told() == {"p/DB_PASSWORD": "equal", "p/KEY": "equal"}
+    assert results() == {"p/DB_PASSWORD": "equal", "p/KEY": "equal"}
 
     own_node.client().put_secret_value(SecretId="p/KEY", SecretString="newer")
-    assert told()["p/KEY"].startswith("different has another value in the cluster (AWSCURRENT)") and values(own_node)["p/KEY"] == "newer"
-    assert told("--overwrite") == {"p/DB_PASSWORD": "equal", "p/KEY": "overwritten"} and values(own_node)["p/KEY"] == key
+    assert results()["p/KEY"].startswith("different has another value in the cluster (AWSCURRENT)") and values(own_node)["p/KEY"] == "newer"
+    assert results("--overwrite") == {"p/DB_PASSWORD": "equal", "p/KEY": "overwritten"} and values(own_node)["p/KEY"] == key
 
 
-def test_a_json_file(own_node: Node, tmp_path: Path) -> None:
+def test_import_from_a_json_file(own_node: Node, tmp_path: Path) -> None:
     file, value = tmp_path / "secrets.json", new_value()
     file.write_text(json.dumps({"a": value, "b": {"user": value}, "c d": value, "e": value * 2_000, "gone": value}))
     client = own_node.client()
     client.create_secret(Name="a")
     client.create_secret(Name="gone", SecretString="x")
     client.delete_secret(SecretId="gone")
-    status, secrets = take(own_node, "json", file)
+    status, secrets = run_import(own_node, "json", file)
     assert status == 1 and (secrets["a"], secrets["b"]) == ("completed", "created")
     assert "cannot be the name" in secrets["c d"] and "too long" in secrets["e"] and "scheduled for deletion" in secrets["gone"]
     assert values(own_node) == {"a": value, "b": json.dumps({"user": value}, separators=(",", ":"))}
@@ -67,8 +67,8 @@ def test_a_json_file(own_node: Node, tmp_path: Path) -> None:
     done = conclave("import", "json", file, "--dry-run", **own)
     assert done.stdout.splitlines()[0] == "equal       a" and done.stdout.splitlines()[-1].endswith("2 equal, 3 refused.")
     file.write_text(f'{{"a": "{value}"\n"b"}}')
-    said = refusal(conclave("import", "json", file, **own))
-    assert "line 2" in said and MARKER not in said
+    message = refusal(conclave("import", "json", file, **own))
+    assert "line 2" in message and MARKER not in message
     file.write_bytes('{"a": "ü"}'.encode("latin-1"))
     assert "save it as UTF-8" in refusal(conclave("import", "json", file, **own))
     file.write_text("# nothing yet\n")
@@ -77,8 +77,8 @@ def test_a_json_file(own_node: Node, tmp_path: Path) -> None:
 
 
 @LONG
-def test_another_cluster_as_from_aws(own_node: Node, make_node: Callable[..., Node], tmp_path: Path) -> None:
-    """With everything that a secret has, and again when an import was interrupted."""
+def test_import_from_another_cluster_through_the_aws_api(own_node: Node, make_node: Callable[..., Node], tmp_path: Path) -> None:
+    """Covers all of a secret's versions and metadata, and resuming an interrupted import."""
     source = make_node().start()
     there, here = source.client(), own_node.client()
     there.create_secret(Name="db", SecretString=new_value(), Description="the database", Tags=[{"Key": "team", "Value": "a"}])
@@ -94,34 +94,34 @@ def test_another_cluster_as_from_aws(own_node: Node, make_node: Callable[..., No
     keys.write_text(f"[old]\naws_access_key_id = {source.access_key_id}\naws_secret_access_key = {source.secret_access_key}\n")
     keys.chmod(0o600)
 
-    def again(*options: str) -> dict[str, str]:
-        status, secrets = take(
+    def import_all(*options: str) -> dict[str, str]:
+        status, secrets = run_import(
             own_node, "aws", "--from-endpoint-url", source.endpoint, "--from-region", source.region, "--from-profile", "old",
             "--from-ca-bundle", source.ca_file, *options, AWS_SHARED_CREDENTIALS_FILE=str(keys))
         assert len(secrets) == 32 and status == any(result.startswith("different") for result in secrets.values())
         return secrets
 
-    def same() -> bool:
+    def has_same_metadata() -> bool:
         old, new = there.describe_secret(SecretId="db"), here.describe_secret(SecretId="db")
         return all(old[member] == new[member] for member in ("VersionIdsToStages", "Description", "Tags"))
 
-    assert set(again().values()) == {"created"}
-    assert same() and here.get_secret_value(SecretId="db", VersionStage="NEXT")["SecretBinary"] == b"\0\xff"
-    assert set(again().values()) == {"equal"}
+    assert set(import_all().values()) == {"created"}
+    assert has_same_metadata() and here.get_secret_value(SecretId="db", VersionStage="NEXT")["SecretBinary"] == b"\0\xff"
+    assert set(import_all().values()) == {"equal"}
 
-    assert [again("--history", *more)["db"] for more in (["--dry-run"], [], [])] == ["completed", "completed", "equal"]
-    assert same() and versions(here, "db", IncludeDeprecated=True).keys() == versions(there, "db", IncludeDeprecated=True).keys()
+    assert [import_all("--history", *more)["db"] for more in (["--dry-run"], [], [])] == ["completed", "completed", "equal"]
+    assert has_same_metadata() and versions(here, "db", IncludeDeprecated=True).keys() == versions(there, "db", IncludeDeprecated=True).keys()
 
-    # As if it had ended behind the first version.
+    # Simulate an import that was interrupted after the first version.
     here.delete_secret(SecretId="db", ForceDeleteWithoutRecovery=True)
     here.create_secret(Name="db", SecretString=current["SecretString"], ClientRequestToken=current["VersionId"])
-    assert again()["db"] == "completed" and again()["db"] == "equal"
+    assert import_all()["db"] == "completed" and import_all()["db"] == "equal"
 
-    # The old place goes on, and goes back.
+    # The source gets a new version, and then rolls back to the old one.
     there.put_secret_value(SecretId="db", SecretString=new_value())
-    assert again()["db"].startswith("different") and again("--overwrite")["db"] == "overwritten" and again()["db"] == "equal"
+    assert import_all()["db"].startswith("different") and import_all("--overwrite")["db"] == "overwritten" and import_all()["db"] == "equal"
     there.update_secret_version_stage(
         SecretId="db", VersionStage="AWSCURRENT", MoveToVersionId=current["VersionId"],
         RemoveFromVersionId=there.get_secret_value(SecretId="db")["VersionId"])
-    assert again("--overwrite")["db"] == "overwritten" and again()["db"] == "equal"
+    assert import_all("--overwrite")["db"] == "overwritten" and import_all()["db"] == "equal"
     assert here.get_secret_value(SecretId="db")["SecretString"] == current["SecretString"]

@@ -1,4 +1,4 @@
-"""A dry run of `conclave import` says what the real run then does, and no refusal leaves a secret without a value."""
+"""A dry run of `conclave import` predicts the real run, and no refusal leaves a secret without a value."""
 from __future__ import annotations
 
 import json
@@ -10,7 +10,7 @@ import pytest
 from support.identities import document
 from support.marks import LONG
 from support.node import Node, new_name, new_value
-from test_import import take
+from test_import import run_import
 
 pytestmark = pytest.mark.about("import")
 
@@ -18,7 +18,7 @@ READ = ["DescribeSecret", "GetSecretValue"]
 
 
 def user(node: Node, *actions: str, denied: dict | None = None) -> dict[str, str]:
-    """The environment of a new user who has these rights, and perhaps a statement that denies some."""
+    """Returns the environment of a new user who is allowed `actions`. `denied` adds a Deny statement."""
     iam, name = node.client(service="iam"), new_name("importer-")
     iam.create_user(UserName=name)
     iam.put_user_policy(UserName=name, PolicyName="import", PolicyDocument=document([f"secretsmanager:{action}" for action in actions], Resource="*"))
@@ -30,12 +30,12 @@ def user(node: Node, *actions: str, denied: dict | None = None) -> dict[str, str
 
 
 def from_aws(source: Node, folder: Path) -> tuple[list, dict[str, str]]:
-    """The arguments and the environment for an import from this node."""
+    """Returns the arguments and environment for importing from `source`."""
     keys = folder / "keys"
     keys.write_text(f"[old]\naws_access_key_id = {source.access_key_id}\naws_secret_access_key = {source.secret_access_key}\n")
     keys.chmod(0o600)
-    place = ["--from-endpoint-url", source.endpoint, "--from-region", source.region, "--from-ca-bundle", source.ca_file]
-    return ["aws", *place, "--from-profile", "old"], {"AWS_SHARED_CREDENTIALS_FILE": str(keys)}
+    source_options = ["--from-endpoint-url", source.endpoint, "--from-region", source.region, "--from-ca-bundle", source.ca_file]
+    return ["aws", *source_options, "--from-profile", "old"], {"AWS_SHARED_CREDENTIALS_FILE": str(keys)}
 
 
 def state(node: Node) -> dict[str, dict]:
@@ -43,18 +43,18 @@ def state(node: Node) -> dict[str, dict]:
 
 
 def predicted(node: Node, *arguments: object, **environment: str) -> dict[str, str]:
-    """What becomes of each secret, which a dry run must have foretold."""
+    """Runs a dry run and the real import, checks that they agree, and returns the dry run's results."""
     before = state(node)
-    dry_status, dry = take(node, *arguments, "--dry-run", **environment)
+    dry_status, dry = run_import(node, *arguments, "--dry-run", **environment)
     assert state(node) == before
-    status, real = take(node, *arguments, **environment)
-    assert (dry_status, {name: said.split()[0] for name, said in dry.items()}) == (status, {name: said.split()[0] for name, said in real.items()})
+    status, real = run_import(node, *arguments, **environment)
+    assert (dry_status, {name: text.split()[0] for name, text in dry.items()}) == (status, {name: text.split()[0] for name, text in real.items()})
     assert all(state(node).values()), "a secret has no value"
     return dry
 
 
 @LONG
-def test_rights_and_limits_of_a_file(own_node: Node, tmp_path: Path) -> None:
+def test_dry_run_predicts_permission_and_limit_errors_for_a_file(own_node: Node, tmp_path: Path) -> None:
     file = tmp_path / "secrets.json"
     file.write_text(json.dumps({"a": new_value()}))
     assert "secretsmanager:CreateSecret" in predicted(own_node, "json", file, **user(own_node, *READ))["a"]
@@ -66,11 +66,11 @@ def test_rights_and_limits_of_a_file(own_node: Node, tmp_path: Path) -> None:
 
     file.write_text(json.dumps({"rds!db": "x", "longest": "ü" * 32_768, "longer": "ü" * 32_769, "n" * 512: "x", "n" * 513: "x"}))
     secrets = predicted(own_node, "json", file)
-    assert [said.split()[0] for said in secrets.values()] == ["refused", "created", "refused", "created", "refused"]
+    assert [result.split()[0] for result in secrets.values()] == ["refused", "created", "refused", "created", "refused"]
 
 
 @LONG
-def test_rights_for_tags_labels_and_history(own_node: Node, make_node: Callable[..., Node], tmp_path: Path) -> None:
+def test_dry_run_predicts_permissions_for_tags_labels_and_history(own_node: Node, make_node: Callable[..., Node], tmp_path: Path) -> None:
     source = make_node().start()
     there, here = source.client(), own_node.client()
     there.create_secret(Name="tagged", SecretString="x", Tags=[{"Key": "team", "Value": "a"}])
@@ -94,14 +94,14 @@ def test_rights_for_tags_labels_and_history(own_node: Node, make_node: Callable[
         rights.append(right)
     assert run(*rights, options=("--history",))["old"] == "completed"
 
-    # Each side has room for its own labels, and there is none for both.
+    # Each side's labels fit within the limit, but both sets together do not.
     for client, letter in ((there, "T"), (here, "H")):
         client.put_secret_value(SecretId="tagged", SecretString="y", VersionStages=[f"{letter}{number}" for number in range(11)])
     assert "22 labels" in run(*rights)["tagged"]
 
 
 @LONG
-def test_the_history_needs_room_for_one_label(own_node: Node, make_node: Callable[..., Node], tmp_path: Path) -> None:
+def test_importing_history_needs_one_free_label(own_node: Node, make_node: Callable[..., Node], tmp_path: Path) -> None:
     source = make_node().start()
     there = source.client()
     for name, count in (("fits", 19), ("full", 20)):
@@ -116,12 +116,12 @@ def test_the_history_needs_room_for_one_label(own_node: Node, make_node: Callabl
     assert predicted(own_node, *command, **keys)["full"] == "created"
     assert "without --history" in predicted(own_node, *command, "--history", **keys)["full"]
 
-    # A history that is there already needs no room.
+    # History that is already imported needs no free label.
     there.put_secret_value(SecretId="fits", SecretString="5", VersionStages=["LAST"])
     assert [predicted(own_node, *command, "--history", **keys)["fits"] for _ in range(2)] == ["completed", "equal"]
 
 
-def test_a_policy_on_tags_leaves_no_secret_without_a_value(own_node: Node, make_node: Callable[..., Node], tmp_path: Path) -> None:
+def test_tag_based_deny_leaves_no_secret_without_a_value(own_node: Node, make_node: Callable[..., Node], tmp_path: Path) -> None:
     source = make_node().start()
     there, here = source.client(), own_node.client()
     there.create_secret(Name="db", Tags=[{"Key": "env", "Value": "prod"}])
@@ -130,10 +130,10 @@ def test_a_policy_on_tags_leaves_no_secret_without_a_value(own_node: Node, make_
     rights = [*READ, "CreateSecret", "TagResource", "PutSecretValue"]
     denied = {"Action": "secretsmanager:PutSecretValue", "Condition": {"StringEquals": {"aws:ResourceTag/env": "prod"}}}
 
-    assert "PutSecretValue" in take(own_node, *command, **keys, **user(own_node, *rights, denied=denied))[1]["db"]
+    assert "PutSecretValue" in run_import(own_node, *command, **keys, **user(own_node, *rights, denied=denied))[1]["db"]
     assert here.get_secret_value(SecretId="db")["SecretString"] == "x"
 
-    # Either right brings the label; UpdateSecretVersionStage puts it on the same version.
+    # Either permission can add the label, but only UpdateSecretVersionStage puts it on the same version.
     for environment, count in ((user(own_node, *rights, "UpdateSecretVersionStage", denied=denied), 1), (user(own_node, *rights), 2)):
         here.delete_secret(SecretId="db", ForceDeleteWithoutRecovery=True)
         assert predicted(own_node, *command, **keys, **environment) == {"db": "created"}

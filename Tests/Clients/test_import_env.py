@@ -1,4 +1,6 @@
-"""`conclave import env` stores the true value of a variable or refuses its name. The programs that read `.env` files say what is true."""
+"""`conclave import env` stores a variable's correct value or refuses the variable. Real `.env` parsers define what is
+correct.
+"""
 from __future__ import annotations
 
 import base64
@@ -20,20 +22,20 @@ pytestmark = pytest.mark.about("import")
 
 DIALECTS = ["shell", "python-dotenv", "node", pytest.param("compose", marks=pytest.mark.real)]
 
-# A file, and the value of A without a dialect; None if A is refused.
+# Maps a file's content to the value of A without a dialect, or to None if A is refused.
 TABLE: dict[str, str | None] = {
-    # All agree.
+    # All parsers agree on these.
     "A=b": "b", "export A=b": "b", "  A=b  ": "b", "A=b # c": "b", "A='b # c' # d": "b # c", 'A="b c"': "b c", "A=p=q==": "p=q==", "A==": "=",
     "A=ü€": "ü€", "A='b\nc=d'": "b\nc=d", "A=\"it's\"": "it's", "A='\"b\"'": '"b"', r'A="b\d\0"': r"b\d\0", "A={b": "{b", "A=b~c$": "b~c$",
     "# B=c\n\nA=b\nA='b'": "b", "A=0123456789abcdefXY\nEMPTY=\nNO_KEY=": "0123456789abcdefXY", r"A='b\'": "b\\",
     "A=0123456789abcdef\nKEY=": "0123456789abcdef", "B=c\\\\\nA=b": "b",
-    # The manual says how they are read.
+    # The manual specifies how these are read.
     "B=pw\nA=$B": "$B", "A=$$2y$$05$$abc": "$$2y$$05$$abc", "A=$OUTSIDE": "$OUTSIDE", r'A="b\nc"': "b\nc", r'A="b\"c"': 'b"c', "A=b#c": "b#c",
     "A=#fff": "#fff", "A='${B}$(c)'": "${B}$(c)", r"A='b\\c\n'": r"b\\c\n", "A=b\r\n": "b", "A='b\r\nc'\r\n": "b\nc", "B=c\rA=b\r": "b",
     'A={"k": "v\\n"}': '{"k": "v\\n"}', 'A=["it\'s"] # "c"': '["it\'s"]',
-    # No shell can read them.
+    # No shell can read these.
     "A=b c": "b c", "A = b": "b", "A=it's": "it's", "A=b`c": "b`c", "A=https://h/?b=1&c=2": "https://h/?b=1&c=2", "A=b(c": "b(c",
-    # They disagree.
+    # The parsers disagree on these.
     "A=`b`": None, 'A="`b`"': None, "export A=1 B=2": None, "A=1 B=2": None, "A=1; export A": None, "A=b;C=d": None, "export A=b c": None,
     r"A=pa\$word": None, r"A=a\ b\&c": None, r"A=b\nc": None, 'A=b"c"': None, r"A='it'\''s'": None, r"A='it\'s'": None, r"A=$'b\tc\303\274'": None,
     r'A="b\tc"': None, r'A="b\\c"': None, r'A="b\$c"': None, 'A="b\\\nc"': None, "A=b\\\nC=d": None, 'A="b"#c': None, "A='b' c": None,
@@ -42,8 +44,8 @@ TABLE: dict[str, str | None] = {
     'A=["b #c"]': None, 'A=b"c #d"': None, "A=b'c #d'": None, r'A=["b\"] #c"]': None, "A=# put yours here": None, "A=#": None, "A=#\tb": None,
 }  # fmt: skip
 
-# What a dialect must store, and not refuse.
-SETTLED: dict[str, Variables] = {
+# Values of A that each dialect must store rather than refuse.
+REQUIRED: dict[str, Variables] = {
     "shell": {
         r"A=pa\$word": "pa$word", r"A=a\ b\&c": "a b&c", "export A=1 B=2": "1", "B=pw\nA=$B": "pw", r"A='it'\''s'": "it's", r'A="b\nc"': r"b\nc",
         r"A=$'b\tc\303\274'": "b\tcü", 'declare -x A="b"': "b", "A=1; export A": "1", "A=1\nA=2": "2", "A=b\\\nC=d": "bC=d", "A=#fff": "#fff",
@@ -65,7 +67,7 @@ SETTLED: dict[str, Variables] = {
 
 
 @dataclass
-class Import:
+class ImportResult:
     status: int
     stored: Variables
     refused: dict[str, str]
@@ -80,15 +82,15 @@ def saved(folder: Path, texts: list[str]) -> list[Path]:
     return files
 
 
-def imported(node: Node, files: list[Path], dialect: str | None = None) -> list[Import]:
+def imported(node: Node, files: list[Path], dialect: str | None = None) -> list[ImportResult]:
     client, environment = node.client(), {**node.client_environment(), **OUTSIDE}
 
-    def one(file: Path) -> Import:
+    def one(file: Path) -> ImportResult:
         prefix = new_name() + "/"
         done = conclave("import", "env", file, "--prefix", prefix, "--format", "json", *(["--dialect", dialect] if dialect else []), **environment)
         warnings = done.stderr.splitlines()
         assert done.stdout and all(dialect is None and "kept as text" in line for line in warnings), done.stderr
-        result = Import(done.returncode, {}, {}, done.stdout.replace(prefix, ""), warnings)
+        result = ImportResult(done.returncode, {}, {}, done.stdout.replace(prefix, ""), warnings)
         for secret in json.loads(done.stdout)["secrets"]:
             name = secret["name"].removeprefix(prefix)
             if secret["result"] == "created":
@@ -103,8 +105,10 @@ def imported(node: Node, files: list[Path], dialect: str | None = None) -> list[
         return list(pool.map(one, files))
 
 
-def differences(texts: list[str], results: list[Import], theirs: list[Variables]) -> list[tuple]:
-    """Values that are stored and are not the program's, and files of which a variable is left out without a refusal."""
+def differences(texts: list[str], results: list[ImportResult], theirs: list[Variables]) -> list[tuple]:
+    """Returns stored values that differ from the reference parser's, and files from which a variable was dropped
+    without a refusal.
+    """
     wrong: list[tuple] = []
     for text, result, true in zip(texts, results, theirs):
         wrong += [(text, name, value, true.get(name)) for name, value in result.stored.items() if value != true.get(name)]
@@ -113,37 +117,37 @@ def differences(texts: list[str], results: list[Import], theirs: list[Variables]
     return wrong
 
 
-def agreed(files: list[Path]) -> list[Variables]:
+def agreed_values(files: list[Path]) -> list[Variables]:
     readings = zip(*(READERS[dialect](files) for dialect in ("shell", "python-dotenv", "node")))
     return [{name: value for name, value in one.items() if value and two.get(name) == three.get(name) == value} for one, two, three in readings]
 
 
 @LONG
-def test_without_a_dialect_a_line_is_read_as_documented_or_refused(node: Node, tmp_path: Path) -> None:
+def test_without_a_dialect_lines_are_read_as_documented_or_refused(node: Node, tmp_path: Path) -> None:
     results = imported(node, saved(tmp_path, list(TABLE)))
     assert {text: result.stored.get("A") for text, result in zip(TABLE, results)} == TABLE
     assert all(result.refused for result in results if "A" not in result.stored)
 
 
-def test_the_table_has_the_value_on_which_the_programs_agree(tmp_path: Path) -> None:
-    common = {text: variables["A"] for text, variables in zip(TABLE, agreed(saved(tmp_path, list(TABLE)))) if "A" in variables}
-    # The manual promises to refuse the first; the second is a mistake whatever programs make of it.
+def test_table_matches_the_values_that_all_parsers_agree_on(tmp_path: Path) -> None:
+    common = {text: variables["A"] for text, variables in zip(TABLE, agreed_values(saved(tmp_path, list(TABLE)))) if "A" in variables}
+    # Two exceptions: the manual says that the first is refused, and the second is a mistake however parsers read it.
     assert len(common) > 15 and [text for text, value in common.items() if TABLE[text] != value] == ["A=1\nA=2", "A=“b”"]
 
 
 @pytest.mark.parametrize("dialect", DIALECTS)
 @LONG
-def test_with_a_dialect_a_line_is_read_as_by_that_program_or_refused(node: Node, tmp_path: Path, dialect: str) -> None:
-    texts = list({**TABLE, **SETTLED[dialect]})
+def test_with_a_dialect_lines_match_that_parser_or_are_refused(node: Node, tmp_path: Path, dialect: str) -> None:
+    texts = list({**TABLE, **REQUIRED[dialect]})
     files = saved(tmp_path, texts)
     theirs = READERS[dialect](files)
     results = imported(node, files, dialect)
     assert differences(texts, results, theirs) == []
-    assert {text: result.stored.get("A") for text, result in zip(texts, results) if text in SETTLED[dialect]} == SETTLED[dialect]
+    assert {text: result.stored.get("A") for text, result in zip(texts, results) if text in REQUIRED[dialect]} == REQUIRED[dialect]
 
 
 def random_file(chance: random.Random) -> str:
-    """Quotes are closed and no line has an operator, or most programs would reject most files."""
+    """Quotes are balanced and no line has a shell operator; otherwise most parsers would reject most files."""
     bare = [*"abc019=:/#~{}[]*,.-@%ü", "$", "$$", "$V0", "${V0}", "${V1:-d}", "$OUTSIDE", r"\n", r"\\", r"\$", r"\ ", r"\t", r"\#"]
     quoted = [*bare, " ", " #", ";", "&", "\n", "\t"]
 
@@ -159,11 +163,11 @@ def random_file(chance: random.Random) -> str:
 
 @LONG
 @pytest.mark.parametrize("dialect", [None, *DIALECTS])
-def test_random_files(node: Node, tmp_path: Path, dialect: str | None) -> None:
-    chance = random.Random(1)
-    texts = [random_file(chance) for _ in range(10)]
+def test_random_files_match_the_reference_parsers(node: Node, tmp_path: Path, dialect: str | None) -> None:
+    rng = random.Random(1)
+    texts = [random_file(rng) for _ in range(10)]
     files = saved(tmp_path, texts)
-    theirs = READERS[dialect](files) if dialect else agreed(files)
+    theirs = READERS[dialect](files) if dialect else agreed_values(files)
     results = imported(node, files, dialect)
     assert sum(len(result.stored) for result in results) > 5 * len(texts)
     if dialect:
@@ -173,9 +177,9 @@ def test_random_files(node: Node, tmp_path: Path, dialect: str | None) -> None:
 
 
 @pytest.mark.parametrize("dialect", [None, "shell", "python-dotenv", "node", "compose", "sops"])
-def test_a_value_of_several_lines_is_not_cut_and_no_part_becomes_a_name(node: Node, tmp_path: Path, dialect: str | None) -> None:
-    chance = random.Random(2)
-    wrapped = [textwrap.fill(base64.b64encode(chance.randbytes(count)).decode(), width) for count, width in [(49, 64), (50, 64), (71, 76), (160, 76)]]
+def test_multiline_value_is_not_truncated_or_parsed_as_names(node: Node, tmp_path: Path, dialect: str | None) -> None:
+    rng = random.Random(2)
+    wrapped = [textwrap.fill(base64.b64encode(rng.randbytes(count)).decode(), width) for count, width in [(49, 64), (50, 64), (71, 76), (160, 76)]]
     values = [
         *wrapped, "QUJDREVGR0hJSktM\nTU5PUFFSU1RVVg==", "QUJDREVGR0hJSktM\nTU5PUFFSU1RVVlc=", "\nTU5PUFFSU1RVVg==", "QUJDREVGR0hJSktM\n_w==",
         '{\n"s3c": "v"\n}',
@@ -185,7 +189,7 @@ def test_a_value_of_several_lines_is_not_cut_and_no_part_becomes_a_name(node: No
     if dialect is None:
         values += ['`{\n"s3c": "v"\n}`', "one\\\ns3c=v", "'it's\ns3c=v'", "$(cat <<EOF\ns3c=v\nEOF\n)", "\nB<<EOF\ns3c=v\nEOF"]
     if dialect != "shell":
-        # To a shell, three quotation marks are an empty text and a quoted one.
+        # A shell reads three quotation marks as an empty string followed by a quoted one.
         values.append('"""\ns3c=v\n"""')
     text = "\n\n".join(f"Y{number}=y\nA{number}={value}" for number, value in enumerate(values))
     [result] = imported(node, saved(tmp_path, [text + "\n\nZ=z"]), dialect)
@@ -195,26 +199,26 @@ def test_a_value_of_several_lines_is_not_cut_and_no_part_becomes_a_name(node: No
 
 
 @pytest.mark.parametrize("dialect", ["shell", "sops"])
-def test_no_part_of_a_value_becomes_a_name_with_windows_line_ends(node: Node, tmp_path: Path, dialect: str) -> None:
+def test_multiline_value_with_crlf_is_not_parsed_as_names(node: Node, tmp_path: Path, dialect: str) -> None:
     for result in imported(node, saved(tmp_path, ["A=QUJDREVGR0hJSktM\r\nc2VjZw==\r", "A={\r\nc2VjZw=v\r\n}\r"]), dialect):
         assert "A" in result.refused and "c2VjZw" not in result.printed
 
 
 @pytest.mark.parametrize("dialect", [None, "shell"])
-def test_a_command_in_one_line_begins_no_here_document(node: Node, tmp_path: Path, dialect: str | None) -> None:
+def test_single_line_command_does_not_start_a_here_document(node: Node, tmp_path: Path, dialect: str | None) -> None:
     commands = ["$(base64 -d <<< eHl6)", "$((1<<4))", "$(echo '<<b')"]
     for result in imported(node, saved(tmp_path, [f"B=old\nA={command}\nB=new\nC=1" for command in commands]), dialect):
         assert result.stored == ({"B": "new", "C": "1"} if dialect else {"C": "1"}) and "A" in result.refused
 
 
 @pytest.mark.parametrize("dialect", [None, "shell", "python-dotenv", "node", "compose", "sops"])
-def test_a_name_that_is_set_again_in_skipped_lines_is_refused(node: Node, tmp_path: Path, dialect: str | None) -> None:
+def test_variable_reassigned_in_skipped_lines_is_refused(node: Node, tmp_path: Path, dialect: str | None) -> None:
     lines = ["B=new", "  export B=new", *{"shell": ["C=1 B+=new"], "node": ["B = new"], "compose": ["B: new"]}.get(dialect or "", [])]
     for result in imported(node, saved(tmp_path, [f"B=old\nA=pw{{\n{line}\ns3c=v\n}}\nZ=z" for line in lines]), dialect):
         assert result.stored == {"Z": "z"} and list(result.refused) == ["B", "A"] and "up to line 5" in result.refused["A"]
 
 
-def test_shell_code_that_may_set_variables_refuses_all(node: Node, tmp_path: Path) -> None:
+def test_shell_code_that_may_set_variables_blocks_all_variables(node: Node, tmp_path: Path) -> None:
     codes = ["if true; then\nA=2\nelse\nA=3\nfi", "unset A", ". ./other.env", "true && A=2", "cat <<EOF\ns3c=v\nEOF", "B=$(c\ns3c=v)", "B='c"]
     for result in imported(node, saved(tmp_path, [f"A=1\n{code}\nZ=z" for code in codes]), "shell"):
         assert not result.stored and "line 2 may change it" in result.refused["A"] and "is not read" in result.refused["line 2"]
@@ -235,7 +239,7 @@ def test_a_reference_that_is_kept_as_text_gets_a_warning(node: Node, tmp_path: P
 
 @LONG
 @pytest.mark.parametrize("dialect", [None, "python-dotenv", "node", "compose"])
-def test_a_missing_quotation_mark_is_refused_with_the_lines_that_were_not_read(node: Node, tmp_path: Path, dialect: str | None) -> None:
+def test_unclosed_quote_is_refused_and_the_skipped_lines_are_reported(node: Node, tmp_path: Path, dialect: str | None) -> None:
     text = 'A=1\nB="oops\nC=3\nD="4"\nE=5'
     texts = [text, text.replace('"', "'"), text.replace("\n", "\r\n"), text.replace("1\nB=", "'1'\nno name=")]
     if dialect is None:
@@ -248,12 +252,12 @@ def test_a_missing_quotation_mark_is_refused_with_the_lines_that_were_not_read(n
     assert one_line.stored == {"A": "b\nc"} and one_line.refused["B"].endswith("give --dialect shell")
 
 
-def test_a_shell_value_between_two_stray_quotation_marks_is_refused_with_its_lines(node: Node, tmp_path: Path) -> None:
+def test_shell_value_between_stray_quotes_is_refused_with_its_line_range(node: Node, tmp_path: Path) -> None:
     [result] = imported(node, saved(tmp_path, ["A=1\nB=it's\nC=3\nD=that's all\nE=5"]), "shell")
     assert result.stored == {"A": "1", "E": "5"} and "Lines 2 to 4 were not read" in result.refused["B"]
 
 
-def test_a_variable_in_doubt_names_the_line_that_is_the_cause(node: Node, tmp_path: Path) -> None:
+def test_uncertain_variable_is_refused_with_the_line_that_caused_it(node: Node, tmp_path: Path) -> None:
     texts = ["A=1\n\nSPACED = hello\nB=2\ntwo words\n\nAPOS=it's\nZ=z", "A=1\nAPOS=it's\nZ='(z)'", 'A="b\nc"\nunset A']
     mixed, shifted, code = imported(node, saved(tmp_path, texts), "shell")
     assert "line 7 may change it: that line may lack a closing quotation mark" in mixed.refused["A"]
@@ -264,19 +268,19 @@ def test_a_variable_in_doubt_names_the_line_that_is_the_cause(node: Node, tmp_pa
     assert "because line 3 cannot be read" in closed.refused["line 4"]
 
 
-def test_references_cannot_fill_the_memory(node: Node, tmp_path: Path) -> None:
+def test_nested_references_cannot_exhaust_memory(node: Node, tmp_path: Path) -> None:
     [result] = imported(node, saved(tmp_path, ["A=0123456789\n" + "A=${A}${A}\n" * 100 + "Z=z"]), "compose")
     assert result.stored == {"Z": "z"} and list(result.refused) == ["A"]
 
 
-def test_the_output_of_sops_has_no_quotes_and_no_comments(node: Node, tmp_path: Path) -> None:
+def test_sops_dialect_treats_quotes_and_hash_signs_literally(node: Node, tmp_path: Path) -> None:
     [result] = imported(node, saved(tmp_path, ['#comment\nA=pa ss #1\nB="q"\nC=two\\nlines\nD= ${B} \\t \nprod/e=f']), "sops")
     assert result.stored == {"A": "pa ss #1", "B": '"q"', "C": "two\nlines", "D": " ${B} \\t ", "prod/e": "f"}
 
 
 @LONG
 @pytest.mark.parametrize("dialect", [None, "shell", "python-dotenv", "node", "compose", "sops"])
-def test_files_as_editors_save_them(node: Node, tmp_path: Path, dialect: str | None) -> None:
+def test_byte_order_marks_utf16_and_crlf_are_handled(node: Node, tmp_path: Path, dialect: str | None) -> None:
     text = "A=ü\n# c\nB=b\n"
     forms = [text.encode(form) for form in ("utf-8-sig", "utf-16", "utf-16-be")]
     forms += ["A=ü\n".encode("utf-8-sig") + "B=b".encode("utf-8-sig"), text.replace("\n", "\r\n").encode()]
@@ -285,6 +289,6 @@ def test_files_as_editors_save_them(node: Node, tmp_path: Path, dialect: str | N
         file.write_bytes(form)
     results = imported(node, files, dialect)
     if dialect in ("shell", "sops"):
-        # These two keep the carriage return in the value, which nobody means.
+        # These two dialects would keep the carriage return in the value, which is never intended.
         assert "Unix line ends" in results.pop().refused["A"]
     assert all(result.stored == {"A": "ü", "B": "b"} for result in results)

@@ -1,4 +1,6 @@
-"""`conclave import aws --parameters`: from moto's server as from AWS, and from another account of the cluster."""
+"""`conclave import aws --parameters`, from a moto server that stands in for AWS and from another account of the
+cluster.
+"""
 from __future__ import annotations
 
 import json
@@ -30,7 +32,7 @@ class Source:
     keys: Path
 
     def take(self, *options: str, **variables: str) -> dict[str, str]:
-        """What became of each parameter, by the last level of its name."""
+        """Runs the import. Returns each parameter's result, keyed by the last segment of its name."""
         done = conclave(
             "import", "aws", "--parameters", "--from-endpoint-url", self.endpoint, "--from-region", self.node.region, "--from-profile", "old",
             "--from-ca-bundle", self.ca_file, "--format", "json", *options,
@@ -66,7 +68,7 @@ def contents(ssm: Any, name: str) -> list[tuple]:
 
 
 @LONG
-def test_history_labels_and_tags_come_from_moto(node, ssm, tmp_path):
+def test_history_labels_and_tags_are_imported_from_moto(node, ssm, tmp_path):
     path = new_path()
     with moto_server(tmp_path) as (endpoint, ca_file):
         aws = new_client(
@@ -91,7 +93,7 @@ def test_history_labels_and_tags_come_from_moto(node, ssm, tmp_path):
         assert list(source.take().values()) == ["equal"] * 12
 
 
-def test_a_second_run_adds_what_the_source_has_gained(ssm, source):
+def test_second_run_imports_new_versions_and_labels(ssm, source):
     name, there = f"{new_path()}/a", source.ssm
     policies = json.dumps([parameter_policy("Expiration", Timestamp="2099-01-01T00:00:00Z")])
     put(there, name, Value="1", DataType="integer", AllowedPattern="[0-9]", Description="d", Tier="Advanced", Policies=policies)
@@ -109,13 +111,13 @@ def test_a_second_run_adds_what_the_source_has_gained(ssm, source):
     assert source.take("--overwrite") == {"a": "overwritten"} and contents(ssm, name) == contents(there, name)
 
 
-def test_a_list_comes_with_a_pattern_for_its_items(ssm, source):
+def test_string_list_is_imported_with_its_item_pattern(ssm, source):
     name = f"{new_path()}/ports"
     put(source.ssm, name, Type="StringList", Value="80,443", AllowedPattern="^[0-9]+$")
     assert source.take() == {"ports": "created"} and contents(ssm, name) == contents(source.ssm, name)
 
 
-def test_a_parameter_with_a_history_of_its_own_is_kept_unless_overwritten(ssm, source):
+def test_parameter_with_its_own_history_is_kept_unless_overwritten(ssm, source):
     path, there = new_path(), source.ssm
     old, new = put(there, f"{path}/other"), put(there, f"{path}/other")
     there.label_parameter_version(Name=f"{path}/other", ParameterVersion=1, Labels=["old"])
@@ -130,7 +132,7 @@ def test_a_parameter_with_a_history_of_its_own_is_kept_unless_overwritten(ssm, s
     assert set(source.take().values()) == {"equal"}
 
 
-def test_a_missing_right_is_foreseen_and_the_next_run_completes(node, ssm, source):
+def test_dry_run_predicts_missing_permissions_and_a_later_run_completes(node, ssm, source):
     name = f"{new_path()}/a"
     put(source.ssm, name)
     put(source.ssm, name)
@@ -145,7 +147,7 @@ def test_a_missing_right_is_foreseen_and_the_next_run_completes(node, ssm, sourc
 
 
 @LONG
-def test_versions_keep_their_numbers_after_the_source_has_dropped_some(ssm, source):
+def test_version_numbers_are_kept_when_the_source_dropped_old_versions(ssm, source):
     name = f"{new_path()}/a"
     for _ in range(105):
         put(source.ssm, name)

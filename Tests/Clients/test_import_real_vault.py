@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from support.company import certify, free_port, key_of, listens
+from support.company import certify, free_port, is_listening, key_of
 from support.node import MARKER, Node, new_name
 from support.programs import conda
 from support.vault import Import, serving
@@ -39,7 +39,7 @@ class Server:
         command = [conda("vault=2") / "bin/vault", "server", "-config", folder / "vault.json"]
         process = stack.enter_context(subprocess.Popen(command, env={"HOME": str(folder), "CHECKPOINT_DISABLE": "1"}, stdout=log, stderr=log))
         stack.callback(process.kill)
-        wait_for(lambda: listens(self.port), 120, "Vault")
+        wait_for(lambda: is_listening(self.port), 120, "Vault")
 
     def ask(self, method: str, path: str, body: Any = None, **headers: str) -> tuple[int, bytes, dict]:
         context = ssl.create_default_context(cafile=self.root)
@@ -60,6 +60,7 @@ class Server:
         wait_for(lambda: version == 1 or self.ask("GET", f"/v1/{name}/config")[0] == 200, 60, "the engine")
         return name
 
+    # Runs `conclave import vault` against this server.
     def take(self, node: Node, prefix: str, mount: str, *options: str, **environment: object) -> Import:
         own = {"VAULT_ADDR": self.url, "VAULT_CACERT": self.root, "VAULT_TOKEN": self.token}
         return Import(node, prefix, "--mount", mount, *options, **{**own, **environment})
@@ -68,7 +69,7 @@ class Server:
 @pytest.fixture(scope="module")
 def servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Server, Server]]:
     folder = tmp_path_factory.mktemp("vault")
-    # The bundle has the issuing authority alone.
+    # The CA bundle contains only the intermediate CA, not the root.
     issuing = certify(folder, "issuing", certify(folder, "root"))
     with ExitStack() as stack:
         active, standby = (Server(folder / name, issuing, stack) for name in ("active", "standby"))
@@ -88,7 +89,7 @@ def vault(servers: tuple[Server, Server]) -> Server:
 
 
 @pytest.mark.parametrize("version", [1, 2])
-def test_an_engine_with_a_token_for_one_folder(vault: Server, node: Node, sm, name: str, version: int) -> None:
+def test_import_with_a_token_limited_to_one_folder(vault: Server, node: Node, sm, name: str, version: int) -> None:
     mount = vault.mount(version)
     data, listing = (f"{mount}/data", f"{mount}/metadata") if version == 2 else (mount, mount)
     for path in ("app", "app/db", "app/a@b+c", "top"):
@@ -122,7 +123,7 @@ def test_deleted_large_and_deep_secrets_and_history(vault: Server, node: Node, s
     assert sm.get_secret_value(SecretId=name + "db", VersionStage="AWSPREVIOUS")["SecretString"] == '{"n":2}'
 
 
-def test_a_wrong_mount_is_explained(vault: Server, node: Node, name: str) -> None:
+def test_wrong_mount_gets_a_helpful_error(vault: Server, node: Node, name: str) -> None:
     mount = vault.mount(2)
     assert "has nothing in it" in vault.take(node, name, mount).secrets[mount + "/"]
     assert f"give --mount {mount} --folder app" in vault.take(node, name, mount + "/app").said
@@ -130,13 +131,13 @@ def test_a_wrong_mount_is_explained(vault: Server, node: Node, name: str) -> Non
     assert "an engine of type identity" in vault.take(node, name, "identity").said
 
 
-def test_a_standby_that_redirects(servers: tuple[Server, Server], node: Node, name: str) -> None:
+def test_import_follows_a_standbys_redirects(servers: tuple[Server, Server], node: Node, name: str) -> None:
     active, standby = servers
     mount = active.mount(2)
     active.call(f"{mount}/data/app/a@b+c", {"data": VALUE})
     statuses = set()
 
-    # With Raft a standby forwards, unless the load balancer before it adds this header.
+    # With Raft storage a standby forwards requests, and redirects only if a load balancer adds this header.
     def balance(path: str) -> tuple:
         answer = standby.ask("GET", path, **{"X-Vault-No-Request-Forwarding": "true"})
         statuses.add(answer[0])
@@ -149,7 +150,7 @@ def test_a_standby_that_redirects(servers: tuple[Server, Server], node: Node, na
 
 
 @pytest.mark.parametrize("has_headers", [False, True])
-def test_a_quota_is_waited_out(vault: Server, node: Node, name: str, has_headers: bool) -> None:
+def test_import_waits_for_a_rate_limit_quota(vault: Server, node: Node, name: str, has_headers: bool) -> None:
     mount = vault.mount(1)
     for number in range(8):
         vault.call(f"{mount}/key{number}", VALUE)

@@ -1,4 +1,4 @@
-"""`conclave import` tells a file of secrets from one that is encrypted, empty or broken, and says which it is."""
+"""`conclave import` detects encrypted, empty and malformed files, and reports the cause."""
 from __future__ import annotations
 
 import base64
@@ -12,7 +12,7 @@ from support.marks import LONG
 from support.node import MARKER, Node, executable, new_name, new_value
 from support.operator import conclave, refusal
 from support.programs import conda
-from test_import import take
+from test_import import run_import
 
 pytestmark = pytest.mark.about("import")
 
@@ -35,7 +35,7 @@ ENCRYPTED = [
 ]
 
 
-def said(node: Node, kind: str, file: Path, content: bytes) -> str:
+def error_for(node: Node, kind: str, file: Path, content: bytes) -> str:
     file.write_bytes(content)
     return refusal(conclave("import", kind, file, "--prefix", new_name(), **node.client_environment()))
 
@@ -46,18 +46,18 @@ def piped(node: Node, content: bytes, *arguments: str) -> subprocess.CompletedPr
 
 @LONG
 @pytest.mark.parametrize("kind", ["env", "json"])
-def test_an_encrypted_file_is_refused_with_its_tool(node: Node, tmp_path: Path, kind: str) -> None:
+def test_encrypted_file_is_refused_and_its_tool_is_named(node: Node, tmp_path: Path, kind: str) -> None:
     for tool, content in ENCRYPTED:
-        assert f"is still encrypted, by {tool};" in said(node, kind, tmp_path / "secrets", content)
+        assert f"is still encrypted, by {tool};" in error_for(node, kind, tmp_path / "secrets", content)
 
 
-def test_the_advice_for_a_file_of_sops_is_the_whole_pipe(node: Node, tmp_path: Path) -> None:
-    env, as_json = (said(node, kind, tmp_path / "secrets", ENCRYPTED[0][1]) for kind in ("env", "json"))
+def test_error_for_a_sops_file_suggests_the_full_pipeline(node: Node, tmp_path: Path) -> None:
+    env, as_json = (error_for(node, kind, tmp_path / "secrets", ENCRYPTED[0][1]) for kind in ("env", "json"))
     assert "'sops decrypt --output-type dotenv FILE | conclave import env - --dialect sops'" in env
     assert "'sops decrypt --output-type json FILE | conclave import json -'" in as_json
 
 
-def test_an_encrypted_value_is_refused_unless_it_is_wanted(node: Node, tmp_path: Path, name: str) -> None:
+def test_encrypted_value_is_refused_unless_allowed(node: Node, tmp_path: Path, name: str) -> None:
     values = {
         "sops": SOPS, "dotenvx": "encrypted:BAAA+/==", "EJSON": "EJ[1:AAAA:AAAA:AAAA]", "hiera-eyaml": "ENC[PKCS7,AAAA]", "Jasypt": "ENC(AAAA)",
         "Spring": "{cipher}00ff", "Vault": "vault:v1:AAAA", "Ansible": "$ANSIBLE_VAULT;1.1;AES256\n3031",
@@ -66,51 +66,51 @@ def test_an_encrypted_value_is_refused_unless_it_is_wanted(node: Node, tmp_path:
     (tmp_path / "json").write_text(json.dumps({**values, "sops": {"nested": [SOPS]}, "plain": "ENCORE"}))
     for kind in ("env", "json"):
         prefix = f"{name}/{kind}/"
-        status, secrets = take(node, kind, tmp_path / kind, "--prefix", prefix)
+        status, secrets = run_import(node, kind, tmp_path / kind, "--prefix", prefix)
         assert status == 1 and secrets[prefix + "plain"] == "created"
         assert all(secrets[prefix + tool].startswith(f"refused is still encrypted, by {tool}") for tool in values), secrets
-        assert take(node, kind, tmp_path / kind, "--prefix", prefix, "--allow-encrypted")[0] == 0
+        assert run_import(node, kind, tmp_path / kind, "--prefix", prefix, "--allow-encrypted")[0] == 0
         assert node.client().get_secret_value(SecretId=prefix + "dotenvx")["SecretString"] == values["dotenvx"]
 
 
 @pytest.mark.parametrize("dialect", ["compose", "shell", "python-dotenv"])
-def test_a_reference_to_an_encrypted_value_is_refused_unless_it_is_wanted(node: Node, tmp_path: Path, name: str, dialect: str) -> None:
+def test_reference_to_an_encrypted_value_is_refused_unless_allowed(node: Node, tmp_path: Path, name: str, dialect: str) -> None:
     (tmp_path / "env").write_text("PW=encrypted:BDAA\nURL=postgres://u:${PW}@h\nDSN=url:${URL}\n")
     command = ["env", tmp_path / "env", "--dialect", dialect, "--prefix", name + "/"]
-    _, secrets = take(node, *command)
-    assert [said.split()[0] for said in secrets.values()] == ["refused"] * 3 and "still encrypted, by dotenvx" in secrets[name + "/URL"]
-    assert take(node, *command, "--allow-encrypted")[0] == 0
+    _, secrets = run_import(node, *command)
+    assert [error_for.split()[0] for error_for in secrets.values()] == ["refused"] * 3 and "still encrypted, by dotenvx" in secrets[name + "/URL"]
+    assert run_import(node, *command, "--allow-encrypted")[0] == 0
     assert node.client().get_secret_value(SecretId=name + "/DSN")["SecretString"] == "url:postgres://u:encrypted:BDAA@h"
 
 
 @pytest.mark.parametrize("kind", ["env", "json"])
-def test_an_exporter_that_prints_nothing_fails_the_import(node: Node, kind: str) -> None:
+def test_empty_standard_input_fails_the_import(node: Node, kind: str) -> None:
     for content in (b"", b"\n", b"\xef\xbb\xbf\r\n"):
         done = piped(node, content, kind)
         assert done.returncode == 1 and b"standard input is empty" in done.stderr
 
 
-def test_a_file_that_is_no_text_is_refused_with_the_cause(node: Node, tmp_path: Path) -> None:
-    assert "UTF-32" in said(node, "env", tmp_path / "file", "A=b\n".encode("utf-32"))
-    assert "env -0" in said(node, "env", tmp_path / "file", b"A=b\0C=d\0")
+def test_non_text_file_is_refused_with_the_cause(node: Node, tmp_path: Path) -> None:
+    assert "UTF-32" in error_for(node, "env", tmp_path / "file", "A=b\n".encode("utf-32"))
+    assert "env -0" in error_for(node, "env", tmp_path / "file", b"A=b\0C=d\0")
 
 
-def test_json_that_only_javascript_reads_is_refused_with_the_cause(node: Node, tmp_path: Path) -> None:
+def test_javascript_only_json_syntax_is_refused_with_the_cause(node: Node, tmp_path: Path) -> None:
     for text, cause in [
         ('{\n// old\n"a": "b"}', "line 2: a comment"), ('{"a": "b" /* c */}', "line 1: a comment"), ('{"a": "b"}\n# c', "line 2: a comment"),
         ('{\n"a": "b",\n}', "line 2: a comma before the closing bracket"), ('{"a": [1,]}', "a comma before"), ("{'a': 'b'}", "a single quote"),
     ]:  # fmt: skip
-        assert cause in said(node, "json", tmp_path / "file", text.encode())
+        assert cause in error_for(node, "json", tmp_path / "file", text.encode())
 
 
-def test_numbers_keep_their_spelling(node: Node, name: str) -> None:
+def test_json_numbers_are_stored_as_written(node: Node, name: str) -> None:
     numbers = {"a": "-0", "b": '{"c":[-0.0,1E+1000]}', "d": "1234567890" * 10}
     assert piped(node, ("{" + ",".join(f'"{name}/{key}": {text}' for key, text in numbers.items()) + "}").encode(), "json").returncode == 0
     assert {key: node.client().get_secret_value(SecretId=f"{name}/{key}")["SecretString"] for key in numbers} == numbers
 
 
 @pytest.mark.real
-def test_sops_and_age(node: Node, tmp_path: Path, name: str) -> None:
+def test_real_sops_and_age_files_are_refused_until_decrypted(node: Node, tmp_path: Path, name: str) -> None:
     tools = conda("go-sops=3.13.1") / "bin", conda("age") / "bin"
     environment = {
         "PATH": ":".join(map(str, tools)), "HOME": str(tmp_path), "SOPS_DISABLE_VERSION_CHECK": "1", "SOPS_AGE_KEY_FILE": str(tmp_path / "key")}
@@ -128,9 +128,9 @@ def test_sops_and_age(node: Node, tmp_path: Path, name: str) -> None:
     forms = {form: run(*encrypt, "--output-type", form, "plain.json") for form in ("dotenv", "json", "yaml")}
     for kind in ("env", "json"):
         for content in [*forms.values(), run(*encrypt, "plain.ini"), run(*encrypt, "plain.bin")]:
-            assert "still encrypted, by sops" in said(node, kind, tmp_path / "file", content)
+            assert "still encrypted, by sops" in error_for(node, kind, tmp_path / "file", content)
         for armor in ([], ["--armor"]):
-            assert "still encrypted, by age" in said(node, kind, tmp_path / "file", run("age", "--recipient", recipient, *armor, "plain.json"))
+            assert "still encrypted, by age" in error_for(node, kind, tmp_path / "file", run("age", "--recipient", recipient, *armor, "plain.json"))
 
     (tmp_path / "secrets.env").write_bytes(forms["dotenv"])
     for form, arguments in (("dotenv", ["env", "--dialect", "sops"]), ("json", ["json"])):

@@ -1,4 +1,4 @@
-"""`conclave import vault` against a mock; test_import_real_vault.py has the real one."""
+"""`conclave import vault` against a mock. test_import_real_vault.py tests against a real Vault."""
 from __future__ import annotations
 
 import json
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.about("import")
 
 VALUE = {"password": MARKER, "port": 5432}
 TEXT = f'{{"password":"{MARKER}","port":5432}}'
-Take = Callable[..., Import]
+Importer = Callable[..., Import]
 
 
 @pytest.fixture(scope="module")
@@ -36,9 +36,9 @@ def certificate(root: Path) -> Path:
 
 @pytest.fixture
 def vault(certificate: Path) -> Iterator[Vault]:
-    with serving(certificate) as made:
-        made.secrets = {"app": [VALUE], "app/db": [VALUE], "app/web/key": [VALUE], "top": [VALUE]}
-        yield made
+    with serving(certificate) as server:
+        server.secrets = {"app": [VALUE], "app/db": [VALUE], "app/web/key": [VALUE], "top": [VALUE]}
+        yield server
 
 
 @pytest.fixture
@@ -47,7 +47,7 @@ def prefix() -> str:
 
 
 @pytest.fixture
-def take(node: Node, prefix: str, vault: Vault, root: Path) -> Take:
+def importer(node: Node, prefix: str, vault: Vault, root: Path) -> Importer:
     return partial(Import, node, prefix, VAULT_ADDR=vault.url, VAULT_CACERT=root)
 
 
@@ -55,91 +55,91 @@ def all_are(result: str, vault: Vault) -> tuple[int, dict[str, str]]:
     return 0, dict.fromkeys(vault.secrets, result)
 
 
-def test_values_and_tags_are_taken_and_the_rest_is_refused_by_name(take: Take, vault: Vault, sm, prefix: str) -> None:
+def test_values_and_tags_are_imported_and_failures_are_reported_by_name(importer: Importer, vault: Vault, sm, prefix: str) -> None:
     vault.secrets |= {"a b": [VALUE], "closed/x": [VALUE]}
     vault.intercept = lambda path: DENIED if "/closed/" in path else None
-    run = take("--mount", "/kv/")
+    run = importer("--mount", "/kv/")
     assert run.status == 1 and [name for name, result in run.secrets.items() if result == "created"] == ["app", "app/db", "app/web/key", "top"]
     assert "permission denied" in run.secrets["kv/closed/"] and "cannot be the name" in run.secrets["a b"]
     assert sm.get_secret_value(SecretId=prefix + "app/web/key")["SecretString"] == TEXT
     assert sm.describe_secret(SecretId=prefix + "top")["Tags"] == [{"Key": "owner", "Value": "ops"}]
-    assert "permission denied" in take(VAULT_TOKEN="wrong").secrets["kv/"]
-    assert "without TLS" in take(VAULT_ADDR=vault.url.replace("https", "http")).said
+    assert "permission denied" in importer(VAULT_TOKEN="wrong").secrets["kv/"]
+    assert "without TLS" in importer(VAULT_ADDR=vault.url.replace("https", "http")).said
 
 
-def test_an_engine_of_version_1(take: Take, vault: Vault, sm, prefix: str) -> None:
+def test_import_from_a_kv_version_1_engine(importer: Importer, vault: Vault, sm, prefix: str) -> None:
     vault.secrets["data/x"] = [{"data": VALUE, "metadata": {"version": 7}}]
-    assert take("--mount", "old", "--history").outcome == all_are("created", vault)
+    assert importer("--mount", "old", "--history").outcome == all_are("created", vault)
     assert sm.get_secret_value(SecretId=prefix + "top")["SecretString"] == TEXT
     assert json.loads(sm.get_secret_value(SecretId=prefix + "data/x")["SecretString"]) == vault.secrets["data/x"][0]
 
 
-def test_only_a_kv_engine_is_read(take: Take, vault: Vault) -> None:
-    assert "an engine of type database" in take("--mount", "db").said and vault.asked == ["/v1/sys/internal/ui/mounts/db"]
-    assert "give --mount kv --folder app" in take("--mount", "kv/app").said
-    # A gateway that lets only the engine through.
+def test_only_a_kv_engine_is_read(importer: Importer, vault: Vault) -> None:
+    assert "an engine of type database" in importer("--mount", "db").said and vault.asked == ["/v1/sys/internal/ui/mounts/db"]
+    assert "give --mount kv --folder app" in importer("--mount", "kv/app").said
+    # Simulate a gateway that passes only the engine's paths.
     vault.intercept = lambda path: (404, b"no such route") if "/sys/" in path else None
-    assert take().outcome == all_are("created", vault)
+    assert importer().outcome == all_are("created", vault)
 
 
-def test_deleted_keys_are_skipped(take: Take, vault: Vault) -> None:
+def test_deleted_keys_are_skipped(importer: Importer, vault: Vault) -> None:
     whole = all_are("created", vault)
     vault.secrets |= {"deleted": [VALUE, None], "only-metadata": []}
-    run = take()
+    run = importer()
     assert run.outcome == whole and "Skipped 2 of 6 keys" in run.said
     vault.intercept = lambda path: (404, b"<h1>Not Found</h1>") if path.endswith("/top") else None
-    assert take().secrets["top"] == "refused cannot be read there: status 404"
+    assert importer().secrets["top"] == "refused cannot be read there: status 404"
 
 
-def test_a_folder_may_be_a_secret_or_both(take: Take, vault: Vault) -> None:
-    assert take("--folder", "top").outcome == (0, {"top": "created"})
-    assert take("--folder", "app").outcome == (0, {"app": "created", "app/db": "created", "app/web/key": "created"})
-    assert "has nothing in it" in take("--folder", "none").secrets["kv/none/"]
+def test_folder_option_accepts_a_folder_a_secret_or_both(importer: Importer, vault: Vault) -> None:
+    assert importer("--folder", "top").outcome == (0, {"top": "created"})
+    assert importer("--folder", "app").outcome == (0, {"app": "created", "app/db": "created", "app/web/key": "created"})
+    assert "has nothing in it" in importer("--folder", "none").secrets["kv/none/"]
     vault.intercept = lambda path: DENIED if path.endswith("/data/top") else None
-    assert "permission denied" in take("--folder", "top").secrets["top"]
+    assert "permission denied" in importer("--folder", "top").secrets["top"]
     vault.intercept = lambda path: DENIED if path.endswith("/data/app") else None
-    assert take("--folder", "app").outcome == (0, {"app/db": "equal", "app/web/key": "equal"})
+    assert importer("--folder", "app").outcome == (0, {"app/db": "equal", "app/web/key": "equal"})
     vault.intercept = lambda path: DENIED if "list=true" in path else None
-    run = take("--folder", "app")
+    run = importer("--folder", "app")
     assert (run.status, run.secrets["app"]) == (1, "equal") and "cannot be listed" in run.secrets["kv/app/"]
 
 
-def test_the_newest_older_version_becomes_the_previous_one(take: Take, vault: Vault, sm, prefix: str) -> None:
+def test_newest_older_version_becomes_awsprevious(importer: Importer, vault: Vault, sm, prefix: str) -> None:
     vault.secrets = {"db": [{"n": 1}, {"n": 2}, None, {"n": 4}]}
-    assert [take("--history").secrets["db"] for _ in range(2)] == ["created", "equal"]
+    assert [importer("--history").secrets["db"] for _ in range(2)] == ["created", "equal"]
     found = versions(sm, prefix + "db", IncludeDeprecated=True)
     assert {id[-1]: version.get("VersionStages") for id, version in found.items()} == {"1": None, "2": ["AWSPREVIOUS"], "4": ["AWSCURRENT"]}
     assert sm.get_secret_value(SecretId=prefix + "db", VersionStage="AWSPREVIOUS")["SecretString"] == '{"n":2}'
     vault.secrets["db"].append({"n": 5})
-    assert [take("--history", "--overwrite").secrets["db"] for _ in range(2)] == ["overwritten", "equal"]
+    assert [importer("--history", "--overwrite").secrets["db"] for _ in range(2)] == ["overwritten", "equal"]
     assert sm.get_secret_value(SecretId=prefix + "db", VersionStage="AWSPREVIOUS")["SecretString"] == '{"n":4}'
-    # Vault's previous version is 6, and the cluster keeps its own.
+    # Vault's previous version is now 6, but the cluster keeps its own previous version.
     vault.secrets["db"] += [{"n": 6}, {"n": 7}]
-    assert [take("--history", "--overwrite").secrets["db"] for _ in range(2)] == ["overwritten", "equal"]
+    assert [importer("--history", "--overwrite").secrets["db"] for _ in range(2)] == ["overwritten", "equal"]
     assert sm.get_secret_value(SecretId=prefix + "db", VersionStage="AWSPREVIOUS")["SecretString"] == '{"n":5}'
 
 
-def test_a_dry_run_refuses_a_reserved_tag(take: Take, vault: Vault) -> None:
+def test_a_dry_run_refuses_a_reserved_tag(importer: Importer, vault: Vault) -> None:
     vault.tags = {"AWS:owner": "ops"}
     for options in (["--dry-run"], []):
-        run = take(*options)
+        run = importer(*options)
         assert run.status == 1 and run.secrets["top"].startswith("refused has the tag 'AWS:owner'")
 
 
-def test_an_address_with_a_path(take: Take, vault: Vault) -> None:
+def test_vault_address_may_include_a_path(importer: Importer, vault: Vault) -> None:
     vault.base = "/tools/vault"
-    assert take(VAULT_ADDR=f"{vault.url}/tools/vault/").outcome == all_are("created", vault)
+    assert importer(VAULT_ADDR=f"{vault.url}/tools/vault/").outcome == all_are("created", vault)
     vault.intercept = lambda _: (200, b"<html>Sign in</html>")
-    assert "is the address that of Vault's API?" in take().secrets["kv/"]
+    assert "is the address that of Vault's API?" in importer().secrets["kv/"]
 
 
-def test_redirects_are_followed_to_https_and_to_the_same_secret(take: Take, vault: Vault, certificate: Path, tmp_path: Path) -> None:
+def test_redirects_are_followed_only_to_https_and_the_same_secret(importer: Importer, vault: Vault, certificate: Path, tmp_path: Path) -> None:
     vault.secrets["a@b"] = [VALUE]
     with serving(certificate) as standby, serving(certify(tmp_path, "stranger", hosts=["127.0.0.1"])) as stranger:
         def through(location: Callable[[str], str]) -> Import:
             standby.asked.clear()
             standby.intercept = lambda path: (307, b"", {"Location": location(path.replace("%40", "@"))})
-            return take(VAULT_ADDR=standby.url)
+            return importer(VAULT_ADDR=standby.url)
 
         assert through(lambda path: vault.url + path).outcome == all_are("created", vault)
         run = through(lambda path: vault.url + path.replace("/data/top", "/data/app"))
@@ -149,65 +149,65 @@ def test_redirects_are_followed_to_https_and_to_the_same_secret(take: Take, vaul
         assert "is not trusted" in through(lambda path: stranger.url + path).said and not stranger.asked
 
 
-def test_a_path_that_vault_would_shorten_is_not_taken_for_another(take: Take, vault: Vault) -> None:
+def test_path_that_vault_normalizes_is_not_mistaken_for_another(importer: Importer, vault: Vault) -> None:
     vault.secrets = {"app//db": [VALUE], "app/db": [{"other": 1}], "app/../top": [VALUE]}
     vault.intercept = lambda path: (301, b"", {"Location": clean}) if (clean := re.sub(r"/(app/\.\.)?/", "/", path)) != path else None
-    run = take()
+    run = importer()
     assert run.status == 1 and run.secrets.pop("app/db") == "created" and run.secrets.keys() == {"kv/app//", "kv/app/../"}
     assert all(result.endswith("redirected to another path") for result in run.secrets.values())
 
 
 @LONG
-def test_a_rate_limit_is_waited_out_with_progress(take: Take, vault: Vault) -> None:
+def test_import_waits_out_a_rate_limit_and_reports_progress(importer: Importer, vault: Vault) -> None:
     times: list[float] = []
 
     def limit(path: str) -> tuple | None:
         if not path.endswith("/data/app/db"):
             return None
         times.append(time.monotonic())
-        # More refusals than a broken connection gets attempts, with and without the header.
+        # Send more 429s than the retry limit for broken connections, with and without Retry-After.
         return [(429, {}), *[(429, {}, {"Retry-After": seconds}) for seconds in "20111"], None][len(times) - 1]
 
     vault.intercept = limit
-    run = take()
+    run = importer()
     assert run.outcome == all_are("created", vault) and times[2] - times[1] >= 2
     assert "limits the rate of requests; waiting 2 s" in run.said and "Read 2 of the 3 keys found so far" in run.said
 
 
-def test_a_second_run_begins_with_what_is_missing(take: Take, vault: Vault) -> None:
+def test_second_run_imports_missing_secrets_first(importer: Importer, vault: Vault) -> None:
     def with_quota() -> Import:
         vault.asked.clear()
         vault.intercept = lambda _: (429, {}, {"Retry-After": "86400"}) if sum("/data/" in path for path in vault.asked) > 2 else None
-        return take()
+        return importer()
 
     first = with_quota()
     assert first.outcome == (1, {"app": "created", "app/db": "created"}) and "lasts more than an hour" in first.said
     assert with_quota().outcome == (1, {"app/web/key": "created", "top": "created"})
     vault.intercept = lambda _: None
     vault.secrets["app"].append({"changed": True})
-    assert [result.split()[0] for result in take().secrets.values()] == ["different", "equal", "equal", "equal"]
+    assert [result.split()[0] for result in importer().secrets.values()] == ["different", "equal", "equal", "equal"]
 
 
-def test_a_large_or_deep_secret_is_refused_alone(take: Take, vault: Vault, sm, prefix: str) -> None:
+def test_oversized_or_deeply_nested_secret_does_not_block_others(importer: Importer, vault: Vault, sm, prefix: str) -> None:
     def nested(depth: int) -> str:
         return '{"a":' * depth + "1" * 40 + "}" * depth
 
     vault.secrets = {
         "deep": [json.loads(nested(60))], "deeper": [json.loads(nested(200))], "huge": [{"a": "x" * (17 << 20)}], "large": [{"a": "x" * (2 << 20)}],
         "small": [VALUE]}
-    run = take()
+    run = importer()
     assert (run.status, run.secrets["deep"], run.secrets["small"]) == (1, "created", "created")
     assert "nested more than 100" in run.secrets["deeper"] and "larger than 16 MiB" in run.secrets["huge"] and "too long" in run.secrets["large"]
     assert sm.get_secret_value(SecretId=prefix + "deep")["SecretString"] == nested(60)
 
 
-def test_a_listing_of_more_than_a_mebibyte(take: Take, vault: Vault) -> None:
+def test_listing_larger_than_one_mebibyte_is_accepted(importer: Importer, vault: Vault) -> None:
     listing = json.dumps({"data": {"keys": ["top"]}}).encode() + b" " * (2 << 20)
     vault.intercept = lambda path: (200, listing) if "list=true" in path else None
-    assert take().outcome == (0, {"top": "created"})
+    assert importer().outcome == (0, {"top": "created"})
 
 
-def test_any_certificate_of_a_long_chain_is_an_anchor(take: Take, root: Path, tmp_path: Path) -> None:
+def test_any_certificate_in_a_long_chain_can_be_the_trust_anchor(importer: Importer, root: Path, tmp_path: Path) -> None:
     chain = [root]
     for number in range(5):
         chain.append(certify(tmp_path, f"issuing-{number}", chain[-1]))
@@ -218,37 +218,37 @@ def test_any_certificate_of_a_long_chain_is_an_anchor(take: Take, root: Path, tm
     with serving(leaf) as server:
         server.secrets = {"top": [VALUE]}
         for anchor in (root, chain[2], chain[-1], pinned):
-            assert take("--dry-run", VAULT_ADDR=server.url, VAULT_CACERT=anchor).outcome == (0, {"top": "created"}), anchor.name
-        # What has the same issuer vouches for nothing.
+            assert importer("--dry-run", VAULT_ADDR=server.url, VAULT_CACERT=anchor).outcome == (0, {"top": "created"}), anchor.name
+        # A certificate that merely shares an issuer with one in the chain is not a trust anchor.
         for other in (certify(tmp_path, "sibling", root), certify(tmp_path, "neighbour", chain[-1], hosts=["127.0.0.1"])):
-            said = take(VAULT_ADDR=server.url, VAULT_CACERT=other).said
+            said = importer(VAULT_ADDR=server.url, VAULT_CACERT=other).said
             assert "is not trusted" in said and "VAULT_CACERT" in said and "tls/ca.pem" not in said
     with serving(certify(tmp_path, "misnamed", root, hosts=["vault.test"])) as server:
-        assert "a name that is in its certificate" in take(VAULT_ADDR=server.url).said
+        assert "a name that is in its certificate" in importer(VAULT_ADDR=server.url).said
 
 
-def test_a_key_of_p521_in_tls_12(take: Take, root: Path, tmp_path: Path) -> None:
+def test_p521_server_key_works_with_tls_12(importer: Importer, root: Path, tmp_path: Path) -> None:
     with serving(certify(tmp_path, "leaf", root, hosts=["127.0.0.1"], curve="P-521")) as server:
         server.secrets, server.context.maximum_version = {"top": [VALUE]}, ssl.TLSVersion.TLSv1_2
-        assert take(VAULT_ADDR=server.url).outcome == (0, {"top": "created"})
+        assert importer(VAULT_ADDR=server.url).outcome == (0, {"top": "created"})
 
 
-def test_a_folder_of_authorities(take: Take, vault: Vault, root: Path, tmp_path: Path) -> None:
+def test_ca_certificates_are_loaded_from_a_directory(importer: Importer, vault: Vault, root: Path, tmp_path: Path) -> None:
     (tmp_path / "README").write_text("no certificate")
     (tmp_path / "dangling.0").symlink_to("gone")
-    assert "has no readable file with a PEM certificate" in take(VAULT_CACERT="", VAULT_CAPATH=tmp_path).said
+    assert "has no readable file with a PEM certificate" in importer(VAULT_CACERT="", VAULT_CAPATH=tmp_path).said
     certify(tmp_path, "other")
     (tmp_path / "more").mkdir()
     (tmp_path / "more" / "company").symlink_to(root)
-    assert take(VAULT_CACERT="", VAULT_CAPATH=tmp_path).outcome == all_are("created", vault)
+    assert importer(VAULT_CACERT="", VAULT_CAPATH=tmp_path).outcome == all_are("created", vault)
     (tmp_path / "link").symlink_to("more")
-    assert take("--from-ca-bundle", tmp_path / "link").outcome == all_are("equal", vault)
+    assert importer("--from-ca-bundle", tmp_path / "link").outcome == all_are("equal", vault)
 
 
-def test_a_client_certificate(take: Take, vault: Vault, root: Path, certificate: Path, tmp_path: Path) -> None:
+def test_client_certificate_is_validated_and_presented(importer: Importer, vault: Vault, root: Path, certificate: Path, tmp_path: Path) -> None:
     vault.context.load_verify_locations(root)
     vault.context.verify_mode = ssl.CERT_REQUIRED
     client = certify(tmp_path, "client", root, hosts=["client.test"], usage="clientAuth")
-    assert "needs both" in take(VAULT_CLIENT_CERT=client).said
-    assert "belongs to another certificate" in take(VAULT_CLIENT_CERT=client, VAULT_CLIENT_KEY=key_of(certificate)).said
-    assert take(VAULT_CLIENT_CERT=client, VAULT_CLIENT_KEY=key_of(client)).outcome == all_are("created", vault)
+    assert "needs both" in importer(VAULT_CLIENT_CERT=client).said
+    assert "belongs to another certificate" in importer(VAULT_CLIENT_CERT=client, VAULT_CLIENT_KEY=key_of(certificate)).said
+    assert importer(VAULT_CLIENT_CERT=client, VAULT_CLIENT_KEY=key_of(client)).outcome == all_are("created", vault)

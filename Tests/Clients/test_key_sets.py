@@ -1,4 +1,6 @@
-"""Key sets as providers really publish them: each key is taken, or named with the reason why it is not."""
+"""Key sets (JWKS) as real providers publish them: each key is either accepted, or reported with the reason why it is
+skipped.
+"""
 from __future__ import annotations
 
 import base64
@@ -24,23 +26,23 @@ def key(platform) -> dict:
     return json.loads(platform.provider.key_set.read_text())["keys"][0]
 
 
-def give(platform: Platform, *keys: dict, text: str | None = None):
+def set_keys(platform: Platform, *keys: dict, text: str | None = None):
     file = platform.folder / "given.jwks"
     file.write_text(text or json.dumps({"keys": keys}))
     return conclave("access", "provider-keys", platform.arn, file, "--data-dir", platform.node.data)
 
 
-def test_other_spellings_of_a_key_are_taken(node, platform, key):
+def test_alternative_key_encodings_are_accepted(node, platform, key):
     number = base64.urlsafe_b64decode(key["n"] + "==")
     plain = [base64.b64encode(number), base64.b64encode(b"\0" + number), base64.encodebytes(number), base64.urlsafe_b64encode(number)]
     for change in (*({"n": text.decode()} for text in plain), {"use": None}, {"use": ""}, {"use": "SIG"}, {"key_ops": None}, {"key_ops": []}):
-        done = give(platform, {**key, **change})
+        done = set_keys(platform, {**key, **change})
         assert (done.returncode, done.stderr) == (0, ""), change
         node.client(service="sts").assume_role_with_web_identity(
             RoleArn=platform.role, RoleSessionName="app", WebIdentityToken=platform.provider.token())
 
 
-def test_each_key_that_is_left_out_is_named_with_the_cause(platform, key):
+def test_each_skipped_key_is_reported_with_the_reason(platform, key):
     left_out = [
         (ED25519, "key 1 ('ed') is left out: Ed25519"),
         ({**key, "e": "Aw"}, f"key 2 ('{key['kid']}') is left out: key 9 has the same 'kid'"),
@@ -51,12 +53,12 @@ def test_each_key_that_is_left_out_is_named_with_the_cause(platform, key):
         ({"kty": "EC", "kid": "k1", "crv": "secp256k1"}, "key 7 ('k1') is left out: its 'crv' is not P-256"),
         ({"kty": "RSA", "kid": "x5c", "x5c": ["AAAA"]}, "key 8 ('x5c') is left out: it has no string 'n'"),
     ]
-    done = give(platform, *(one for one, _ in left_out), key, key)
+    done = set_keys(platform, *(one for one, _ in left_out), key, key)
     assert done.returncode == 0 and done.stdout.split()[-1] == key["kid"]
     assert [words for _, words in left_out if words not in done.stderr] == []
     assert len(done.stderr.splitlines()) == len(left_out)
 
 
-def test_a_set_without_a_usable_key_and_broken_json_are_refused_with_the_cause(platform):
-    assert "key 1 ('ed') is left out: Ed25519" in refusal(give(platform, ED25519))
-    assert "not valid JSON, in line 3" in refusal(give(platform, text='{\n"keys": [\n{"kid" "a"}\n]}'))
+def test_set_without_a_usable_key_and_invalid_json_are_rejected(platform):
+    assert "key 1 ('ed') is left out: Ed25519" in refusal(set_keys(platform, ED25519))
+    assert "not valid JSON, in line 3" in refusal(set_keys(platform, text='{\n"keys": [\n{"kid" "a"}\n]}'))

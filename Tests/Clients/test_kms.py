@@ -1,4 +1,4 @@
-"""KMS by itself, with boto3 (kms-api.md)."""
+"""The KMS API on its own, tested with boto3 (kms-api.md)."""
 from __future__ import annotations
 
 import json
@@ -14,6 +14,7 @@ from support.refusals import refusal, too_long, violation
 
 pytestmark = pytest.mark.about("kms")
 
+# ARN prefix of the node's region and account.
 HERE = f"arn:aws:kms:{REGION}:{ACCOUNT}"
 UNKNOWN = "11111111-2222-3333-4444-555555555555"
 DENIED = "AccessDeniedException"
@@ -33,7 +34,7 @@ def listed(kms, operation, member, **members):
     return [item for page in kms.get_paginator(operation).paginate(PaginationConfig={"PageSize": 2}, **members) for item in page[member]]
 
 
-def test_keys_that_are_made_at_the_same_time_are_all_there(kms):
+def test_concurrently_created_keys_all_exist(kms):
     with ThreadPoolExecutor(10) as pool:
         made = list(pool.map(lambda number: kms.create_key(Description=f"ü {number}")["KeyMetadata"], range(10)))
     assert [kms.describe_key(KeyId=key["KeyId"])["KeyMetadata"] for key in made] == made
@@ -50,12 +51,12 @@ def test_keys_that_are_made_at_the_same_time_are_all_there(kms):
     ("mrk-" + "a1" * 16, f"Key '{HERE}:key/mrk-{'a1' * 16}' does not exist"), ("mrk-a1", "Invalid keyId 'mrk-a1'"),
     pytest.param("alias/" + "n" * 2000, f"Alias {HERE}:alias/{'n' * 2000} is not found.", id="long alias"),
 ])
-def test_what_names_no_key(kms, given, text):
+def test_invalid_or_unknown_key_ids_are_not_found(kms, given, text):
     with refusal("NotFoundException", text):
         kms.describe_key(KeyId=given)
 
 
-def test_bad_input(kms, key):
+def test_invalid_input_is_rejected(kms, key):
     text = {"KeyId": key, "Plaintext": b"x"}
     for call, members, *error in [
         (kms.encrypt, {**text, "Plaintext": b"x" * 4097}, "ValidationException", violation(too_long(4096), at="plaintext")),
@@ -82,7 +83,7 @@ def test_bad_input(kms, key):
             call(**members)
 
 
-def test_the_largest_key_fits_into_the_log(kms):
+def test_largest_key_fits_into_the_raft_log(kms):
     tags = [{"TagKey": chr(0x1D400 + number) * 128, "TagValue": "𝄞" * 256} for number in range(50)]
     key = kms.create_key(Description="𝄞" * 8192, Tags=tags, Policy=key_policy().ljust(131072))["KeyMetadata"]["Arn"]
     assert listed(kms, "list_resource_tags", "Tags", KeyId=key) == tags
@@ -93,13 +94,13 @@ def test_the_largest_key_fits_into_the_log(kms):
     assert kms.list_resource_tags(KeyId=key)["Tags"] == [{**tags[0], "TagValue": "new"}, tags[1]]
 
 
-def test_a_ciphertext_names_its_key_and_is_bound_to_its_context(node, kms, key, value):
+def test_ciphertext_identifies_its_key_and_is_bound_to_its_context(node, kms, key, value):
     context = {"\u00e9": "1", "e\u0301": "2", "Plaintext": "3"}
     blob = kms.encrypt(KeyId=key, Plaintext=value, EncryptionContext=context)["CiphertextBlob"]
     opened = kms.decrypt(CiphertextBlob=blob, EncryptionContext=dict(reversed(context.items())))
     assert (opened["Plaintext"], opened["KeyId"]) == (value.encode(), key) and value.encode() not in blob
     others = [{}, {**context, "more": "x"}, *({**context, name: "x"} for name in context)]
-    damaged = [blob[:place] + bytes([blob[place] ^ 1]) + blob[place + 1:] for place in range(len(blob))] + [blob[:-1], b"x"]
+    damaged = [blob[:i] + bytes([blob[i] ^ 1]) + blob[i + 1:] for i in range(len(blob))] + [blob[:-1], b"x"]
     tries = [(blob, other) for other in others] + [(other, context) for other in damaged]
     assert {outcome(kms.decrypt, CiphertextBlob=one, EncryptionContext=given) for one, given in tries} == {"InvalidCiphertextException"}
     second = make_key(node)
@@ -110,14 +111,14 @@ def test_a_ciphertext_names_its_key_and_is_bound_to_its_context(node, kms, key, 
 
 
 def test_data_keys_and_random_bytes(kms, key):
-    for length, asked in [(32, {"KeySpec": "AES_256"}), (16, {"KeySpec": "AES_128"}), (1024, {"NumberOfBytes": 1024})]:
-        shown, hidden = kms.generate_data_key(KeyId=key, **asked), kms.generate_data_key_without_plaintext(KeyId=key, **asked)
+    for length, spec in [(32, {"KeySpec": "AES_256"}), (16, {"KeySpec": "AES_128"}), (1024, {"NumberOfBytes": 1024})]:
+        shown, hidden = kms.generate_data_key(KeyId=key, **spec), kms.generate_data_key_without_plaintext(KeyId=key, **spec)
         first, second = (kms.decrypt(CiphertextBlob=made["CiphertextBlob"])["Plaintext"] for made in (shown, hidden))
         assert shown["Plaintext"] == first != second
         assert len(first) == len(second) == len(kms.generate_random(NumberOfBytes=length)["Plaintext"]) == length
 
 
-def test_states(kms, key):
+def test_key_state_transitions(kms, key):
     blob = kms.encrypt(KeyId=key, Plaintext=b"x")["CiphertextBlob"]
     with refusal("KMSInvalidStateException", f"{key} is not pending deletion."):
         kms.cancel_key_deletion(KeyId=key)
@@ -135,7 +136,7 @@ def test_states(kms, key):
     assert kms.decrypt(CiphertextBlob=blob)["Plaintext"] == b"x"
 
 
-def test_each_rotation_brings_new_material_and_keeps_the_old(kms, key):
+def test_each_rotation_adds_new_material_and_keeps_the_old(kms, key):
     kms.enable_key_rotation(KeyId=key)
     due = kms.get_key_rotation_status(KeyId=key)["NextRotationDate"]
     assert timedelta(365) <= due - kms.describe_key(KeyId=key)["KeyMetadata"]["CreationDate"] < timedelta(366)
@@ -150,7 +151,7 @@ def test_each_rotation_brings_new_material_and_keeps_the_old(kms, key):
     assert kms.get_key_rotation_status(KeyId=key)["KeyRotationEnabled"] is False
 
 
-def test_aliases(node, kms, key):
+def test_alias_lifecycle(node, kms, key):
     alias, second = new_name("alias/"), make_key(node)
     kms.create_alias(AliasName=alias, TargetKeyId=key)
     with refusal("AlreadyExistsException", f"An alias with the name {HERE}:{alias} already exists"):
@@ -201,7 +202,7 @@ def test_a_denied_decrypt_names_the_key_only_in_its_own_account(node, kms):
         neighbour(node).kms.decrypt(CiphertextBlob=blob)
 
 
-def test_the_policy_of_the_key_comes_first(node, kms, key):
+def test_key_policy_takes_precedence(node, kms, key):
     admin, ann = user(node, "kms:*"), user(node)
     assert json.loads(admin.kms.get_key_policy(KeyId=key)["Policy"])["Id"] == "key-default-1"
     assert kms.list_key_policies(KeyId=key)["PolicyNames"] == ["default"]
@@ -215,12 +216,12 @@ def test_the_policy_of_the_key_comes_first(node, kms, key):
         kms.put_key_policy(KeyId=key, Policy=only_ann)
     kms.put_key_policy(KeyId=key, Policy=only_ann, BypassPolicyLockoutSafetyCheck=True)
     assert [outcome(client.describe_key, KeyId=key) for client in (ann.kms, admin.kms, kms)] == ["ok", DENIED, DENIED]
-    # The root alone has a way back.
+    # Only the account's root can recover from a lockout.
     assert kms.get_key_policy(KeyId=key)["Policy"] == only_ann
     assert [outcome(client.put_key_policy, KeyId=key, Policy=key_policy()) for client in (admin.kms, kms)] == [DENIED, "ok"]
 
 
-def test_each_operation_needs_its_own_right(node, kms, key):
+def test_each_operation_needs_its_own_permission(node, kms, key):
     admin, alias = user(node, "kms:*"), new_name("alias/")
     kms.create_alias(AliasName=alias, TargetKeyId=key)
     given = {
@@ -243,7 +244,7 @@ def test_each_operation_needs_its_own_right(node, kms, key):
     assert tried == 34
 
 
-def test_conditions(node, kms, key):
+def test_key_policy_condition_keys(node, kms, key):
     ann, alias = user(node), new_name("alias/")
     kms.create_alias(AliasName=alias, TargetKeyId=key)
     kms.tag_resource(KeyId=key, Tags=[{"TagKey": "Team", "TagValue": "red"}])
@@ -257,13 +258,13 @@ def test_conditions(node, kms, key):
             assert outcome(ann.kms.encrypt, KeyId=alias, Plaintext=b"x", EncryptionContext={"App": "shop"}) == expected, name
 
 
-def test_a_second_spelling_in_the_context_does_not_lead_around_a_denial(node, kms):
+def test_changing_the_case_of_a_context_key_does_not_bypass_a_deny(node, kms):
     key = make_key(node, let("*", "kms:Encrypt", Effect="Deny", Condition={"StringEquals": {"kms:EncryptionContext:app": "bank"}}))
     contexts = [{"app": "shop"}, {"APP": "bank"}, {"App": "shop", "app": "bank"}]
     assert [outcome(kms.encrypt, KeyId=key, Plaintext=b"x", EncryptionContext=context) for context in contexts] == ["ok", DENIED, DENIED]
 
 
-def test_another_account_uses_a_key_if_both_agree_and_never_manages_it(node, kms, key):
+def test_cross_account_use_needs_both_accounts_and_excludes_management(node, kms, key):
     other = neighbour(node)
     idle = user(node, of=other)
     assert outcome(other.kms.describe_key, KeyId=key) == outcome(other.kms.describe_key, KeyId=f"{HERE}:key/{UNKNOWN}") == DENIED
@@ -275,26 +276,26 @@ def test_another_account_uses_a_key_if_both_agree_and_never_manages_it(node, kms
         assert outcome(idle.kms.decrypt, CiphertextBlob=blob) == expected
 
 
-def test_grants(node, kms, key):
+def test_grant_constraints_delegation_and_revocation(node, kms, key):
     ann, bob, context = user(node), user(node), {"app": "shop"}
-    asked = {
+    request = {
         "KeyId": key, "GranteePrincipal": ann.arn, "RetiringPrincipal": bob.arn, "Operations": ["CreateGrant", "Encrypt"], "Name": "one",
         "Constraints": {"EncryptionContextSubset": context},
     }
-    made = kms.create_grant(**asked)
-    assert kms.create_grant(**asked)["GrantId"] == made["GrantId"]
+    grant = kms.create_grant(**request)
+    assert kms.create_grant(**request)["GrantId"] == grant["GrantId"]
     [shown] = kms.list_grants(KeyId=key)["Grants"]
-    assert shown.items() >= asked.items() and kms.list_retirable_grants(RetiringPrincipal=bob.arn)["Grants"] == [shown]
+    assert shown.items() >= request.items() and kms.list_retirable_grants(RetiringPrincipal=bob.arn)["Grants"] == [shown]
 
     def encrypts(who, **given):
         return outcome(who.kms.encrypt, KeyId=key, Plaintext=b"x", EncryptionContext=given) == "ok"
 
     assert encrypts(ann, **context, more="x") and not encrypts(ann) and not encrypts(bob, **context)
-    # A grantee passes on no more than it has.
+    # A grantee cannot delegate more than its own grant allows.
     narrower = {"KeyId": key, "GranteePrincipal": bob.arn, "Operations": ["Encrypt"], "Constraints": {"EncryptionContextEquals": context}}
     assert {outcome(ann.kms.create_grant, **{**narrower, **more}) for more in ({"Operations": ["Decrypt"]}, {"Constraints": {}})} == {DENIED}
     passed = ann.kms.create_grant(**narrower)["GrantId"]
     assert encrypts(bob, **context) and not encrypts(bob, **context, more="x")
-    assert [outcome(who.kms.retire_grant, GrantToken=made["GrantToken"]) for who in (ann, bob)] == [DENIED, "ok"]
+    assert [outcome(who.kms.retire_grant, GrantToken=grant["GrantToken"]) for who in (ann, bob)] == [DENIED, "ok"]
     assert [outcome(kms.revoke_grant, KeyId=key, GrantId=passed) for _ in range(2)] == ["ok", "NotFoundException"]
     assert not encrypts(ann, **context) and not encrypts(bob, **context)

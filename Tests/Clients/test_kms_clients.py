@@ -1,4 +1,4 @@
-"""Tools that use KMS, unmodified."""
+"""Unmodified third-party tools that use KMS."""
 from __future__ import annotations
 
 import base64
@@ -10,12 +10,12 @@ import aws_encryption_sdk
 import botocore.session
 import pytest
 from aws_encryption_sdk.exceptions import DecryptKeyError
+from test_terraform_creates_and_destroys_a_key import terraform_for
 
 from support.keys import make_key
 from support.marks import LONG
 from support.programs import conda
 from test_awscli import AWS
-from test_terraform import terraform_for
 
 pytestmark = pytest.mark.about("kms")
 
@@ -36,7 +36,7 @@ def run(environment, tmp_path):
 
 
 @LONG
-def test_the_aws_cli(run, tmp_path, value):
+def test_aws_cli_encrypts_and_decrypts(run, tmp_path, value):
     def kms(member, *arguments):
         return run(AWS, "kms", *arguments, "--output", "text", "--query", member).strip()
 
@@ -46,7 +46,7 @@ def test_the_aws_cli(run, tmp_path, value):
     assert base64.b64decode(kms("Plaintext", "decrypt", "--ciphertext-blob", "fileb://blob")) == value.encode()
 
 
-def test_the_encryption_sdk(node, environment, monkeypatch, value):
+def test_encryption_sdk_encrypts_and_decrypts(node, environment, monkeypatch, value):
     monkeypatch.setattr(os, "environ", environment)
 
     def keys(*arns):
@@ -60,7 +60,7 @@ def test_the_encryption_sdk(node, environment, monkeypatch, value):
         sdk.decrypt(source=message, key_provider=keys(first))
 
 
-def test_sops(node, run, tmp_path, value):
+def test_sops_encrypts_and_decrypts(node, run, tmp_path, value):
     sops = shutil.which("sops") or str(conda("go-sops=3.13.1") / "bin/sops")
     file = tmp_path / "settings.yaml"
     file.write_text(f"password: {value}\n")
@@ -70,7 +70,7 @@ def test_sops(node, run, tmp_path, value):
 
 @pytest.mark.timeout(600)
 @LONG
-def test_terraform(node, sm, tmp_path, name):
+def test_terraform_creates_and_destroys_a_key(node, sm, tmp_path, name):
     terraform, kms = terraform_for(node, "kms.tf", tmp_path), node.client(service="kms")
     terraform("init")
     terraform("apply", "-auto-approve", name=name)

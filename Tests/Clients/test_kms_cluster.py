@@ -1,4 +1,4 @@
-"""KMS keys on three nodes: what is acknowledged of a key holds for every call that begins afterwards, on whichever node."""
+"""KMS keys on three nodes: once a change to a key is acknowledged, every later call on any node observes it."""
 from __future__ import annotations
 
 import threading
@@ -22,20 +22,20 @@ READERS = 64
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    made = Cluster(tmp_path_factory.mktemp("keys"), options=SHORT)
+    new_cluster = Cluster(tmp_path_factory.mktemp("keys"), options=SHORT)
     try:
-        yield made.start()
+        yield new_cluster.start()
     finally:
-        made.end()
+        new_cluster.end()
 
 
 def read_once(sm, name, value, key):
-    """A secret that was read, and whose key the node therefore has in its cache."""
+    """Creates a secret and reads it, so that the node has its key cached."""
     sm.create_secret(Name=name, SecretString=value, KmsKeyId=key)
     wait_for_access(lambda: sm.get_secret_value(SecretId=name), lambda: "LastAccessedDate" in sm.describe_secret(SecretId=name))
 
 
-def test_a_right_to_the_key_ends_on_every_node_at_once(cluster, name, value):
+def test_revoking_key_access_takes_effect_on_every_node_at_once(cluster, name, value):
     first = cluster.nodes[0]
     kms, key, ann = first.client(service="kms"), make_key(first), user(first, "secretsmanager:*")
     read_once(first.client(), name, value, key)
@@ -55,7 +55,7 @@ def test_a_right_to_the_key_ends_on_every_node_at_once(cluster, name, value):
         assert reads() == {"AccessDeniedException"}
 
 
-def test_a_write_that_races_a_change_of_the_key_ends_under_the_new_one(cluster, name):
+def test_write_that_races_a_key_change_ends_up_under_the_new_key(cluster, name):
     one, two, three = (node.client() for node in cluster.nodes)
     one.create_secret(Name=name, SecretString=new_value())
     with ThreadPoolExecutor(2) as pool:
@@ -67,7 +67,7 @@ def test_a_write_that_races_a_change_of_the_key_ends_under_the_new_one(cluster, 
 
 
 class Readers:
-    """Counts answers by the phase in which their calls began and ended."""
+    """Concurrent readers. Each response is counted under the phase in which its call began."""
 
     def __init__(self, name, value):
         self.name, self.value = name, value
@@ -87,22 +87,23 @@ class Readers:
                 continue
 
     def get(self, expected, nodes):
-        """From now on, and from each of these nodes."""
+        """Starts a new phase, waits for enough responses from each of `nodes`, and asserts that all equal `expected`.
+        """
         phase = self.phase = []
         wait_for(lambda: all(Counter(node for node, _ in phase[:])[node] > READERS for node in nodes), 60, "answers of every node")
-        assert {said for _, said in phase[:]} == {expected}
+        assert {result for _, result in phase[:]} == {expected}
 
 
 @pytest.mark.timeout(300)
 @LONG
-def test_a_key_is_disabled_enabled_rotated_and_deleted_under_load_while_the_leader_is_killed(cluster, name, value):
+def test_key_changes_apply_under_load_and_across_a_leader_failure(cluster, name, value):
     leader, others = cluster.leader_and_others()
     kms, sm, key = others[0].client(service="kms"), others[1].client(), make_key(cluster)
     read_once(sm, name, value, key)
     written = {"SecretId": sm.create_secret(Name=new_name(), KmsKeyId=key)["Name"], "SecretString": value}
     readers = Readers(name, value)
 
-    def close_and_open(nodes):
+    def disable_enable_and_rotate(nodes):
         kms.disable_key(KeyId=key)
         readers.get("DecryptionFailure", nodes)
         assert outcome(sm.put_secret_value, **written) == "EncryptionFailure"
@@ -115,11 +116,11 @@ def test_a_key_is_disabled_enabled_rotated_and_deleted_under_load_while_the_lead
         work = [pool.submit(readers.read, cluster.nodes[number % 3]) for number in range(READERS)]
         try:
             readers.get("value", cluster.nodes)
-            close_and_open(cluster.nodes)
+            disable_enable_and_rotate(cluster.nodes)
             leader.kill()
             readers.get("value", others)
-            close_and_open(others)
-            # Under material that was made while this node was away.
+            disable_enable_and_rotate(others)
+            # This value is encrypted under key material that was created while the node was down.
             assert leader.start(same_port=True).client().get_secret_value(SecretId=written["SecretId"])["SecretString"] == value
             readers.get("value", cluster.nodes)
             delete_now(others[0], key)

@@ -15,7 +15,7 @@ from support.node import ACCOUNT, REGION, Node, new_name, new_value
 from support.operator import conclave
 from support.operator import refusal as sentence
 from support.refusals import refusal
-from support.release import LEFT, unpack
+from support.release import FIXTURES, unpack
 from support.waiting import wait_for
 from test_audit import assert_not_stored
 from test_backups import drill, schedule
@@ -53,11 +53,11 @@ def secret(sm, name, value, key):
 
 
 def keys_of(sm, name):
-    """Of all versions, the oldest first."""
+    """Returns the KMS keys of all versions, oldest version first."""
     return [key for version in sm.list_secret_version_ids(SecretId=name, IncludeDeprecated=True)["Versions"] for key in version["KmsKeyIds"]]
 
 
-def test_a_disabled_key_closes_every_way_to_the_value(node, sm, kms, key, name, value):
+def test_disabled_key_blocks_all_access_to_the_value(node, sm, kms, key, name, value):
     alias = new_name("alias/")
     kms.create_alias(AliasName=alias, TargetKeyId=key)
     for number, given in enumerate([key, key.split("/")[1], alias, key.split("key/")[0] + alias]):
@@ -74,14 +74,14 @@ def test_a_disabled_key_closes_every_way_to_the_value(node, sm, kms, key, name, 
         assert sm.get_secret_value(SecretId=one)["SecretString"] == ssm.get_parameter(**parameter)["Parameter"]["Value"] == value
 
 
-def test_keys_that_a_secret_cannot_get(node, sm, kms, key, secret, name):
+def test_unusable_keys_are_rejected_for_a_secret(node, sm, kms, key, secret, name):
     disabled, pending, other = make_key(node), make_key(node), neighbour(node)
     kms.disable_key(KeyId=disabled)
     kms.schedule_key_deletion(KeyId=pending)
     foreign = other.kms.create_key()["KeyMetadata"]["Arn"]
-    of_parameters = kms.describe_key(KeyId="alias/aws/ssm")["KeyMetadata"]
+    ssm_key = kms.describe_key(KeyId="alias/aws/ssm")["KeyMetadata"]
     for given, code, words in [
-        *((given, "InvalidParameterException", "invalid KMS key") for given in ("alias/aws/ssm", of_parameters["KeyId"], of_parameters["Arn"])),
+        *((given, "InvalidParameterException", "invalid KMS key") for given in ("alias/aws/ssm", ssm_key["KeyId"], ssm_key["Arn"])),
         ("alias/none", "InvalidParameterException", f"invalid KMS key: Alias arn:aws:kms:{REGION}:{ACCOUNT}:alias/none is not found. (Service"),
         (key.replace(REGION, "eu-north-1"), "InvalidParameterException", "Invalid arn eu-north-1"),
         (foreign.split("/")[1], "InvalidParameterException", "does not exist"),
@@ -96,7 +96,7 @@ def test_keys_that_a_secret_cannot_get(node, sm, kms, key, secret, name):
     assert sm.describe_secret(SecretId=name)["KmsKeyId"] == key
 
 
-def test_the_caller_needs_the_key_through_secrets_manager(node, sm, name, value):
+def test_caller_needs_key_permissions_via_secrets_manager(node, sm, name, value):
     ann, arn = user(node, "secretsmanager:*"), sm.create_secret(Name=name, SecretString=value)["ARN"]
     wanted = {"kms:ViaService": f"secretsmanager.{REGION}.amazonaws.com", "kms:EncryptionContext:SecretARN": arn}
     key = make_key(node, let(ann.arn, "kms:Decrypt", "kms:Encrypt", Condition={"StringEquals": wanted}))
@@ -106,13 +106,13 @@ def test_the_caller_needs_the_key_through_secrets_manager(node, sm, name, value)
     with refusal(*NOT_ALLOWED):
         ann.sm.put_secret_value(SecretId=name, SecretString="x")
     assert outcome(ann.kms.encrypt, KeyId=key, Plaintext=b"x", EncryptionContext={"SecretARN": arn}) == "AccessDeniedException"
-    # Nor does a change of the key lead to a value that one may not decrypt.
+    # Changing the key does not expose a value that the caller may not decrypt.
     ann.sm.update_secret(SecretId=other, KmsKeyId="")
     with refusal(*NOT_ALLOWED):
         ann.sm.get_secret_value(SecretId=other)
 
 
-def test_another_key_takes_over_the_versions_with_the_labels_of_aws(node, sm, kms, key, secret, name, value):
+def test_changing_the_key_reencrypts_versions_with_aws_labels(node, sm, kms, key, secret, name, value):
     large, second = value.ljust(65536), make_key(node)
     for label in ("AWSCURRENT", "AWSCURRENT", "AWSPENDING", "MINE"):
         sm.put_secret_value(SecretId=name, SecretString=large, VersionStages=[label])
@@ -121,7 +121,7 @@ def test_another_key_takes_over_the_versions_with_the_labels_of_aws(node, sm, km
     kms.disable_key(KeyId=key)
     assert {sm.get_secret_value(SecretId=name, VersionStage=f"AWS{end}")["SecretString"] for end in ("CURRENT", "PREVIOUS", "PENDING")} == {large}
     assert outcome(sm.get_secret_value, SecretId=name, VersionId=secret["VersionId"]) == "DecryptionFailure"
-    # Without kms:Encrypt they stay.
+    # Without kms:Encrypt, the versions keep their old keys.
     user(node, "secretsmanager:*", "kms:Decrypt", "kms:GenerateDataKey").sm.update_secret(SecretId=name, KmsKeyId=make_key(node))
     assert keys_of(sm, name) == [key, second, second, second, key]
     sm.update_secret(SecretId=name, KmsKeyId=kms.describe_key(KeyId="alias/aws/secretsmanager")["KeyMetadata"]["Arn"], SecretString=large)
@@ -141,21 +141,21 @@ def test_each_write_follows_the_alias(node, sm, kms, key, name, value):
     assert keys_of(sm, name) == [key, second] and sm.get_secret_value(SecretId=name)["SecretString"] == value
 
 
-def test_no_other_name_of_a_key_leads_around_a_denial(node, sm, kms, secret, name):
+def test_alternative_key_identifiers_do_not_bypass_a_deny(node, sm, kms, secret, name):
     alias, other, ann = new_name("alias/"), neighbour(node), user(node, "secretsmanager:*", "kms:*")
     barred, free = (make_key(node, let(other.arn, "kms:*")) for _ in range(2))
     kms.create_alias(AliasName=alias, TargetKeyId=barred)
-    place, default = barred.split("key/")[0], kms.describe_key(KeyId="alias/aws/secretsmanager")["KeyMetadata"]["Arn"]
-    condition = {"ArnEquals": {"secretsmanager:KmsKeyArn": [barred, place + "alias/aws/secretsmanager"]}}
+    arn_prefix, default = barred.split("key/")[0], kms.describe_key(KeyId="alias/aws/secretsmanager")["KeyMetadata"]["Arn"]
+    condition = {"ArnEquals": {"secretsmanager:KmsKeyArn": [barred, arn_prefix + "alias/aws/secretsmanager"]}}
     denial = let("*", "secretsmanager:UpdateSecret", Effect="Deny", Condition=condition)
     sm.put_resource_policy(SecretId=name, ResourcePolicy=policy(let(other.arn, "secretsmanager:*"), denial))
     for who in (ann, other):
-        for given in (barred, barred.split("/")[1], alias, place + alias, "", default):
+        for given in (barred, barred.split("/")[1], alias, arn_prefix + alias, "", default):
             assert outcome(who.sm.update_secret, SecretId=secret["ARN"], KmsKeyId=given) == "AccessDeniedException", given
         who.sm.update_secret(SecretId=secret["ARN"], KmsKeyId=free)
 
 
-def test_versions_move_for_a_caller_who_may_use_the_key_by_its_alias(node, sm, kms, name, value):
+def test_versions_are_reencrypted_for_a_caller_allowed_only_by_alias(node, sm, kms, name, value):
     alias, ann = new_name("alias/"), user(node, "secretsmanager:*")
     key = make_key(node, let(ann.arn, "kms:*", Condition={"StringEquals": {"kms:RequestAlias": alias}}))
     kms.create_alias(AliasName=alias, TargetKeyId=key)
@@ -164,7 +164,7 @@ def test_versions_move_for_a_caller_who_may_use_the_key_by_its_alias(node, sm, k
     assert keys_of(sm, name) == [key]
 
 
-def test_a_request_under_another_key_confirms_no_guess(sm, kms, key, secret, name, value):
+def test_retry_under_another_key_cannot_confirm_a_guessed_value(sm, kms, key, secret, name, value):
     calls = [(sm.create_secret, {"Name": name}), (sm.update_secret, {"SecretId": name})]
 
     def outcomes(**members):
@@ -176,7 +176,7 @@ def test_a_request_under_another_key_confirms_no_guess(sm, kms, key, secret, nam
     assert outcomes(SecretString=value, KmsKeyId="") == outcomes(SecretString="wrong", KmsKeyId="") == {"ResourceExistsException"}
 
 
-def test_one_write_gives_no_right_to_the_next(node, sm, kms, key, secret, name):
+def test_key_permissions_are_checked_on_every_write(node, sm, kms, key, secret, name):
     ann, bob, other = user(node, "secretsmanager:*"), user(node, "secretsmanager:*"), sm.create_secret(Name=new_name(), KmsKeyId=key)["Name"]
 
     def writes(*statements):
@@ -191,9 +191,9 @@ def test_one_write_gives_no_right_to_the_next(node, sm, kms, key, secret, name):
     assert writes() == [True, False, False]
 
 
-def test_secret_key_and_caller_of_three_accounts(node, sm, name, value):
-    keeper, home = neighbour(node), neighbour(node)
-    key = keeper.kms.create_key(Policy=policy(let(keeper.arn, "kms:*"), let(ACCOUNT, "kms:*")))["KeyMetadata"]["Arn"]
+def test_secret_key_and_caller_in_three_different_accounts(node, sm, name, value):
+    key_owner, home = neighbour(node), neighbour(node)
+    key = key_owner.kms.create_key(Policy=policy(let(key_owner.arn, "kms:*"), let(ACCOUNT, "kms:*")))["KeyMetadata"]["Arn"]
     old = sm.create_secret(Name=name, SecretString=value)
     arn, ann, bob = old["ARN"], user(node, "secretsmanager:*", "kms:*", of=home), user(node, "secretsmanager:*", of=home)
     for _ in range(2):
@@ -202,20 +202,20 @@ def test_secret_key_and_caller_of_three_accounts(node, sm, name, value):
     sm.put_resource_policy(SecretId=name, ResourcePolicy=policy(let(home.arn, "secretsmanager:*")))
     with refusal(*NOT_ALLOWED):
         ann.sm.get_secret_value(SecretId=arn)
-    keeper.kms.create_grant(KeyId=key, GranteePrincipal=home.arn, Operations=["Decrypt", "GenerateDataKey"])
+    key_owner.kms.create_grant(KeyId=key, GranteePrincipal=home.arn, Operations=["Decrypt", "GenerateDataKey"])
     ann.sm.put_secret_value(SecretId=arn, SecretString=value)
     assert ann.sm.get_secret_value(SecretId=arn)["SecretString"] == sm.get_secret_value(SecretId=name)["SecretString"] == value
     with refusal(*NOT_ALLOWED):
         bob.sm.get_secret_value(SecretId=arn)
     with refusal("InvalidRequestException", containing=["default KMS service key"]):
         ann.sm.get_secret_value(SecretId=arn, VersionId=old["VersionId"])
-    # The key's account sees its use.
-    trail = as_somebody(node, keeper.credentials, "cloudtrail")
+    # The key's account sees its use in the audit trail.
+    trail = as_somebody(node, key_owner.credentials, "cloudtrail")
     events = trail.lookup_events(LookupAttributes=[{"AttributeKey": "ResourceName", "AttributeValue": key}])["Events"]
     assert {event["EventName"] for event in events} == {"CreateKey", "UpdateSecret", "CreateGrant", "PutSecretValue", "GetSecretValue"}
 
 
-def test_a_function_rotates_under_the_key_and_has_no_other_use_of_it(node, sm, kms, key, secret, name, value):
+def test_rotation_function_can_use_the_key_only_for_its_secret(node, sm, kms, key, secret, name, value):
     function = command(node, "function", "create", new_name("f"), "--kind", "generated", "--secret", name).stdout.strip()
     role, new = node.client(service="lambda").get_function_configuration(FunctionName=function)["Role"], new_value()
     sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
@@ -232,11 +232,11 @@ def test_a_function_rotates_under_the_key_and_has_no_other_use_of_it(node, sm, k
     assert "cannot use '***'" in command(node, "rotation", "show", name).stdout
 
 
-def test_a_check_of_a_rotation_finds_a_role_without_the_key(node, secret, name):
+def test_rotation_check_detects_a_role_without_key_access(node, secret, name):
     assert NOT_ALLOWED[1] in ask(node, "TestRotation", SecretId=name, FunctionName=register(node)).message
 
 
-def test_explain_names_what_the_key_lacks(node, kms, key, secret, name):
+def test_explain_reports_missing_key_access(node, kms, key, secret, name):
     ann = user(node, READ)
     answer = explain(node, ann.arn, READ, name)
     assert answer["decision"] == "implicit_deny" and f"kms:Decrypt on the secret's key, {key}" in answer["reason"]
@@ -246,25 +246,25 @@ def test_explain_names_what_the_key_lacks(node, kms, key, secret, name):
     assert f"{key} is disabled" in explain(node, ann.arn, READ, name)["reason"]
 
 
-def test_explain_proposes_no_more_than_the_right_that_is_missing(node, key):
+def test_explain_proposes_only_the_missing_permission(node, key):
     [change] = explain(node, neighbour(node).arn, "kms:Decrypt", key)["changes"]
     assert change.startswith("Put this statement into") and '"Action":"kms:Decrypt"' in change
 
 
-def test_records_have_the_context_and_no_plaintext(node, sm, kms, key, secret, name, value):
-    made = kms.encrypt(KeyId=key, Plaintext=value, EncryptionContext={"App": "shop"})
-    kms.decrypt(CiphertextBlob=made["CiphertextBlob"], EncryptionContext={"App": "shop"})
+def test_audit_records_have_the_encryption_context_but_no_plaintext(node, sm, kms, key, secret, name, value):
+    encrypted = kms.encrypt(KeyId=key, Plaintext=value, EncryptionContext={"App": "shop"})
+    kms.decrypt(CiphertextBlob=encrypted["CiphertextBlob"], EncryptionContext={"App": "shop"})
     [record] = records(node, "--action", "Decrypt")
     assert record["requestParameters"] == {"encryptionContext": {"App": "shop"}} and record["readOnly"]
     assert record["resources"] == [{"ARN": key, "accountId": ACCOUNT, "type": "AWS::KMS::Key"}]
-    assert_not_stored(node, value, *(base64.b64encode(text).decode() for text in (value.encode(), made["CiphertextBlob"])))
+    assert_not_stored(node, value, *(base64.b64encode(text).decode() for text in (value.encode(), encrypted["CiphertextBlob"])))
     sm.get_secret_value(SecretId=name)
     [use] = told(node, "secret", "usage", name)[0]["secrets"]
     assert [reading["reads"] for reading in use["readings"]] == [1]
 
 
 @LONG
-def test_backups_before_and_after_the_deletion_of_a_key(node, sm, kms, key, secret, name, value, tmp_path):
+def test_restore_from_snapshots_taken_before_and_after_key_deletion(node, sm, kms, key, secret, name, value, tmp_path):
     def save(file):
         assert conclave("operator", "snapshot", "save", file, "--data-dir", node.data).returncode == 0
         return file
@@ -291,8 +291,8 @@ def test_backups_before_and_after_the_deletion_of_a_key(node, sm, kms, key, secr
     assert json.loads(wait_for(lambda: drill(node).stdout, 60, "a drill", every=0.5))["values"] >= 6
 
 
-def test_a_name_that_an_earlier_release_stored_stays_a_name(tmp_path, value):
-    contents = unpack(LEFT / "0.5.0.tar.xz", tmp_path)["contents"]
+def test_legacy_key_id_is_not_resolved_until_it_is_set_again(tmp_path, value):
+    contents = unpack(FIXTURES / "0.5.0.tar.xz", tmp_path)["contents"]
     name = next(name for name, it in contents.items() if "KmsKeyId" in it["description"] and "DeletedDate" not in it["description"])
     node = Node(tmp_path)
     node.secret_access_key = (tmp_path / "access-key").read_text()

@@ -1,4 +1,6 @@
-"""The commands of docs/run/containers.md, as they stand there, on a real Kubernetes with the image of the executable at hand."""
+"""Runs the commands of docs/run/containers.md as written, on a real Kubernetes, with an image of the executable under
+test.
+"""
 from __future__ import annotations
 
 import json
@@ -22,20 +24,20 @@ PAGE = (REPOSITORY / "docs/run/containers.md").read_text()
 SECONDS = 300
 READ = """
 import boto3, botocore.config, sys
-patience = botocore.config.Config(connect_timeout=2, retries={"max_attempts": 2})
-client = boto3.client("secretsmanager", endpoint_url=sys.argv[1], verify="ca.pem", region_name="us-east-1", config=patience)
+client_config = botocore.config.Config(connect_timeout=2, retries={"max_attempts": 2})
+client = boto3.client("secretsmanager", endpoint_url=sys.argv[1], verify="ca.pem", region_name="us-east-1", config=client_config)
 client.meta.events.register("before-sign", lambda request, **_: request.headers.add_header("x-conclave-consistency", "stale"))
 print(client.get_secret_value(SecretId="my/first")["SecretString"])
 """
 
 
 def commands(after: str) -> str:
-    """The first block of commands behind these words."""
+    """Returns the first command block that follows the text `after` in the manual."""
     return textwrap.dedent(re.search(r"(?:^    .*\n)+", PAGE[PAGE.index(after):], flags=re.M)[0])
 
 
 class Installation:
-    """Three nodes with a first secret."""
+    """A three-node installation with one secret."""
 
     def __init__(self, kubernetes: Kubernetes, folder: Path) -> None:
         self.kubernetes, self.folder = kubernetes, folder
@@ -46,7 +48,7 @@ class Installation:
         account = re.search(r"\d{12}", self.shell(accounts))[0]
         key = json.loads(self.shell(f"{make_key.replace('ACCOUNT', account)} --format json"))
         self.key = {f"AWS_{name.upper()}": key[name] for name in ("access_key_id", "secret_access_key")}
-        # A reader pastes the key, and types more slowly than the port opens.
+        # Do what a reader of the manual does: paste the key, and continue only once the forwarded port is open.
         wait = "trap 'kill $!' EXIT; until (: </dev/tcp/127.0.0.1/8443) 2>/dev/null && kill -0 $!; do kill -0 $!; sleep 0.2; done"
         self.shell("\n".join([forward, wait, *(line for line in client if "=..." not in line)]))
 
@@ -58,7 +60,7 @@ class Installation:
             raise
 
     def read(self, url: str) -> str:
-        """As a client that accepts old data; empty if the call fails."""
+        """Reads the secret with stale reads allowed. Returns an empty string if the call fails."""
         return self.shell(f"python -c {shlex.quote(READ)} {url} || true").strip()
 
     def voters(self) -> set:
@@ -77,17 +79,17 @@ def installation(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Installat
         run("env", "DPKG_DEB_COMPRESSOR_TYPE=none", f"CONCLAVE_BINARY={executable()}", REPOSITORY / "Deploy/build", folder / "dist")
         kubernetes.load_image(*folder.glob("dist/conclave-[0-9]*-image-*.tar"))
         kubernetes.add_volumes(4)
-        made = Installation(kubernetes, shutil.copytree(REPOSITORY / "Deploy/kubernetes", folder / "manifests"))
-        made.wait_until_whole()
-        yield made
+        installed = Installation(kubernetes, shutil.copytree(REPOSITORY / "Deploy/kubernetes", folder / "manifests"))
+        installed.wait_until_whole()
+        yield installed
 
 
-def test_the_steps_lead_to_a_service_and_leave_no_job(installation: Installation) -> None:
+def test_documented_steps_create_a_service_and_leave_no_job(installation: Installation) -> None:
     assert installation.read("https://conclave.conclave.svc:8443") == "something to hide"
     assert [pod["metadata"]["name"] for pod in installation.kubernetes.get("pods")["items"]] == ["conclave-0", "conclave-1", "conclave-2"]
 
 
-def test_the_first_pod_replaces_its_lost_volume_by_keys_that_the_nodes_fetch(installation: Installation) -> None:
+def test_first_pod_rejoins_after_losing_its_volume_using_fetched_keys(installation: Installation) -> None:
     installation.shell(commands("**Kubernetes signs with new keys**"))
     assert json.loads(installation.shell("kubectl exec conclave-1 -- conclave cluster pods --format json"))["keys_fetched"]
     before = installation.voters()
@@ -97,12 +99,12 @@ def test_the_first_pod_replaces_its_lost_volume_by_keys_that_the_nodes_fetch(ins
     assert len(installation.voters() & before) == 2
 
 
-def test_old_data_can_be_read_without_a_majority(installation: Installation) -> None:
+def test_stale_reads_work_without_a_quorum(installation: Installation) -> None:
     def has_ready_address() -> bool:
         slices = installation.kubernetes.get("endpointslices --selector=kubernetes.io/service-name=conclave")["items"]
         return any(endpoint["conditions"]["ready"] for one in slices for endpoint in one["endpoints"] or [])
 
-    # Their volumes stay.
+    # Scaling down keeps the pods' volumes.
     installation.shell("kubectl scale statefulset/conclave --replicas=1")
     try:
         wait_for(lambda: not has_ready_address(), SECONDS, "the last node to be unready", every=1)
@@ -113,8 +115,10 @@ def test_old_data_can_be_read_without_a_majority(installation: Installation) -> 
     installation.wait_until_whole()
 
 
-def test_nodes_trust_a_mounted_bundle_and_kubernetes_takes_the_policy_for_the_outside(installation: Installation) -> None:
-    """The cluster's own authority stands for the company's, and a node's command for any client of the system's authorities."""
+def test_mounted_ca_bundle_is_trusted_and_the_egress_policy_applies(installation: Installation) -> None:
+    """The cluster's own CA stands in for a company CA, and a command run on a node stands in for any client that uses
+    the system trust store.
+    """
     folder = installation.folder
     call = "kubectl exec conclave-0 -- conclave rotation show a --endpoint-url https://conclave:8443 --region us-east-1"
     call += " --role-arn arn:aws:iam::123456789012:role/none --web-identity-token-file /run/conclave/identity/token 2>&1 || true"

@@ -1,4 +1,4 @@
-"""Lambda's API, as far as rotation needs it (lambda-api.md 2 and 3). The tests play the runner."""
+"""The parts of Lambda's API that rotation needs (lambda-api.md 2 and 3). The tests act as the runner."""
 from __future__ import annotations
 
 import base64
@@ -29,7 +29,7 @@ def members(node):
     return {"FunctionName": new_name("f"), "Role": make_role(node), "Runtime": "python3.12", "Handler": "a.b", "Code": {"ZipFile": CODE}}
 
 
-def test_a_whole_cycle(functions, members):
+def test_function_lifecycle(functions, members):
     made = functions.create_function(**members, Tags={"a": "1", "b c": "2"}, Environment={"Variables": {"AA": "1"}})
     name, arn = members["FunctionName"], made["FunctionArn"]
     assert (made["ResponseMetadata"]["HTTPStatusCode"], made["Timeout"], made["MemorySize"], made["CodeSize"]) == (201, 3, 128, len(CODE))
@@ -53,7 +53,7 @@ def test_a_whole_cycle(functions, members):
         functions.delete_function(FunctionName=name)
 
 
-def test_lists_come_in_pages(own_node):
+def test_list_functions_is_paginated(own_node):
     role = make_role(own_node)
     arns = sorted(register(own_node, Role=role) for _ in range(53))
     pages = own_node.client(service="lambda").get_paginator("list_functions").paginate()
@@ -61,14 +61,14 @@ def test_lists_come_in_pages(own_node):
     assert [one["arn"] for one in json.loads(command(own_node, "function", "list", "--format", "json").stdout)["functions"]] == arns
 
 
-def test_large_code_comes_back_whole_until_it_is_replaced(own_node):
+def test_large_code_can_be_downloaded_until_it_is_replaced(own_node):
     functions = own_node.client(service="lambda")
     code = zipped({"bootstrap": random.Random(1).randbytes(3 << 20)})
-    made = functions.get_function_configuration(FunctionName=register(own_node, "bootstrap", code=code))
-    wanted = {"FunctionName": made["FunctionName"], "CodeSha256": made["CodeSha256"]}
+    configuration = functions.get_function_configuration(FunctionName=register(own_node, "bootstrap", code=code))
+    wanted = {"FunctionName": configuration["FunctionName"], "CodeSha256": configuration["CodeSha256"]}
     count = call(own_node, "GetFunctionCode", Part=0, **wanted)["PartCount"]
     assert b"".join(base64.b64decode(call(own_node, "GetFunctionCode", Part=part, **wanted)["Content"]) for part in range(count)) == code
-    functions.update_function_code(FunctionName=made["FunctionName"], ZipFile=CODE)
+    functions.update_function_code(FunctionName=configuration["FunctionName"], ZipFile=CODE)
     assert_refused(ask(own_node, "GetFunctionCode", Part=0, **wanted), "ResourceNotFoundException")
 
 
@@ -91,14 +91,14 @@ def test_large_code_comes_back_whole_until_it_is_replaced(own_node):
         ({"FunctionName": "f" * 65}, "ValidationException", "functionName"),
     ],
 )
-def test_a_wrong_function_is_not_stored(functions, members, wrong, code, words):
+def test_invalid_function_is_not_stored(functions, members, wrong, code, words):
     with refusal(code, containing=[words]):
         functions.create_function(**{**members, **wrong})
     with refusal("ResourceNotFoundException", status=404):
         functions.get_function(FunctionName=members["FunctionName"])
 
 
-def test_permissions(node, functions, members):
+def test_add_and_remove_permissions(node, functions, members):
     arn = functions.create_function(**members)["FunctionArn"]
     grant = {"FunctionName": arn, "Action": "lambda:InvokeFunction", "Principal": "secretsmanager.amazonaws.com", "SourceAccount": node.account}
     with refusal("ResourceNotFoundException", status=404):
@@ -116,7 +116,7 @@ def test_permissions(node, functions, members):
     assert sorted(json.loads(functions.get_policy(FunctionName=arn)["Policy"])["Statement"], key=lambda one: one["Sid"]) == added[1:]
 
 
-def test_a_role_is_given_only_by_who_may_pass_it_and_only_if_it_trusts_lambda(node, functions, members):
+def test_role_needs_pass_role_and_must_trust_lambda(node, functions, members):
     with refusal("AccessDeniedException", containing=["iam:PassRole"], status=403):
         user_clients(node, "lambda:*")("lambda").create_function(**members)
     user_clients(node, "lambda:CreateFunction", "iam:PassRole")("lambda").create_function(**members)
@@ -126,7 +126,7 @@ def test_a_role_is_given_only_by_who_may_pass_it_and_only_if_it_trusts_lambda(no
         functions.update_function_configuration(FunctionName=members["FunctionName"], Role=other)
 
 
-def test_the_policy_of_a_function_lets_a_user_in(node, functions):
+def test_function_policy_allows_a_user_to_invoke(node, functions):
     arn, user = register(node), user_clients(node, "sts:GetCallerIdentity")
     with refusal("AccessDeniedException", containing=["lambda:InvokeFunction"], status=403):
         user("lambda").invoke(FunctionName=arn, InvocationType="DryRun")
@@ -135,18 +135,18 @@ def test_the_policy_of_a_function_lets_a_user_in(node, functions):
 
 
 @pytest.mark.parametrize("fails", [False, True])
-def test_a_caller_gets_what_the_runner_reports(node, functions, fails):
+def test_invoke_returns_the_runners_result(node, functions, fails):
     arn = register(node)
     with ThreadPoolExecutor(1) as pool:
-        asked = pool.submit(functions.invoke, FunctionName=arn, Payload='["ü"]', LogType="Tail")
+        invocation = pool.submit(functions.invoke, FunctionName=arn, Payload='["ü"]', LogType="Tail")
         turn = Turn(node, arn)
         call(node, "CompleteInvocation", Id=turn.invocation["Id"], IsError=fails, Payload='{"a": 1}', Log="line\n")
-        answer = asked.result()
+        answer = invocation.result()
     assert (turn.event, answer["Payload"].read(), base64.b64decode(answer["LogResult"])) == (["ü"], b'{"a": 1}', b"line\n")
     assert answer.get("FunctionError") == ("Unhandled" if fails else None)
 
 
-def test_events(node, functions):
+def test_invoke_validates_payloads_and_accepts_async_events(node, functions):
     arn = register(node)
     with refusal("InvalidRequestContentException"):
         functions.invoke(FunctionName=arn, Payload="{")
@@ -158,7 +158,7 @@ def test_events(node, functions):
     assert Turn(node, arn).event == {}
 
 
-def test_the_short_way_leaves_no_role_behind(node, secret):
+def test_function_create_and_delete_commands_leave_no_role_behind(node, secret):
     name, iam = new_name("f"), node.client(service="iam")
     create = ("function", "create", name, "--kind", "generated", "--secret", "prod/*")
     assert "reserved" in sentence(command(node, *create, "--env", "AWS_REGION=x"))

@@ -1,4 +1,6 @@
-"""A change costs the same in a large account as in a small one, and parallel changes take about one entry of the log each."""
+"""A change costs the same in a large account as in a small one, and parallel changes take about one Raft log entry
+each.
+"""
 from __future__ import annotations
 
 import itertools
@@ -19,15 +21,16 @@ from support.operator import conclave
 
 pytestmark = [pytest.mark.about("iam"), LONG]
 
-# Release 0.8.0 has 2 and more; the same cost is 1.
+# Maximum ratio of the large account's cost to the small account's. Equal cost is 1; release 0.8.0 has 2 or more.
 RATIO_MAX = 1.6
-# Terraform's default.
+# Terraform's default parallelism.
 PARALLEL = 10
 ALLOW = policy({"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "*"})
 
 
-def processor_seconds(node):
-    """Of all its threads, by the clock that clock_getcpuclockid(3) gives for a process."""
+def cpu_seconds(node):
+    """Returns the CPU time of all the node's threads, from the process clock that clock_getcpuclockid(3) would return.
+    """
     return time.clock_gettime(~node.pid << 3 | 2)
 
 
@@ -37,7 +40,7 @@ def in_parallel(call, arguments):
 
 
 class Account:
-    """With `size` times 200 users, 150 aliases, and 90 grants on one key, each for another user."""
+    """An account with `size` times 200 users, 150 aliases and 90 grants on one key, each grant for a different user."""
 
     def __init__(self, node, size):
         self.size, self.root = size, neighbour(node)
@@ -56,26 +59,26 @@ class Account:
 
 
 @pytest.fixture(scope="module")
-def quiet(tmp_path_factory):
-    made = Node(tmp_path_factory.mktemp("large"), log_level="info")
-    made.init()
+def quiet_node(tmp_path_factory):
+    new_node = Node(tmp_path_factory.mktemp("large"), log_level="info")
+    new_node.init()
     try:
-        yield made.start()
+        yield new_node.start()
     finally:
-        made.end()
+        new_node.end()
 
 
 @pytest.fixture(scope="module")
-def accounts(quiet):
-    return Account(quiet, 1), Account(quiet, 10)
+def accounts(quiet_node):
+    return Account(quiet_node, 1), Account(quiet_node, 10)
 
 
 def assert_same_cost(node, accounts, work):
-    """The two accounts alternate, so that whatever else the machine does slows both."""
+    """Measures the two accounts alternately, so that other load on the machine slows both equally."""
     def cost(account):
-        before = processor_seconds(node)
+        before = cpu_seconds(node)
         work(account)
-        return processor_seconds(node) - before
+        return cpu_seconds(node) - before
 
     small, large = map(statistics.median, zip(*([cost(account) for account in accounts] for _ in range(40))))
     print(f"{work.__name__}: {small * 1000:.2f} ms, and {large * 1000:.2f} ms in the large account")
@@ -112,12 +115,12 @@ def encrypt_by_grant_after_a_change(account):
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(
     "work", [create_and_delete_user, create_and_delete_alias, create_and_revoke_grant, list_aliases, list_grants, encrypt_by_grant_after_a_change])
-def test_it_costs_the_same_in_an_account_ten_times_as_large(quiet, accounts, work):
-    assert_same_cost(quiet, accounts, work)
+def test_cost_is_the_same_in_an_account_ten_times_as_large(quiet_node, accounts, work):
+    assert_same_cost(quiet_node, accounts, work)
 
 
 @pytest.mark.timeout(1800)
-def test_so_do_roles_policies_keys_and_functions(quiet, accounts):
+def test_role_policy_key_and_function_cost_is_independent_of_account_size(quiet_node, accounts):
     def new_role(account, name):
         return account.iam.create_role(RoleName=name, AssumeRolePolicyDocument=policy(TRUST))["Role"]["Arn"]
 
@@ -129,8 +132,8 @@ def test_so_do_roles_policies_keys_and_functions(quiet, accounts):
 
         def fill(number, account=account):
             new_role(account, f"r{number}")
-            made = account.iam.create_policy(PolicyName=f"p{number}", PolicyDocument=ALLOW)["Policy"]["Arn"]
-            account.iam.attach_role_policy(RoleName=f"r{number}", PolicyArn=made)
+            policy_arn = account.iam.create_policy(PolicyName=f"p{number}", PolicyDocument=ALLOW)["Policy"]["Arn"]
+            account.iam.attach_role_policy(RoleName=f"r{number}", PolicyArn=policy_arn)
             new_function(account, f"f{number}")
             for _ in range(3):
                 account.new_key()
@@ -139,10 +142,10 @@ def test_so_do_roles_policies_keys_and_functions(quiet, accounts):
 
     def role_and_policy(account):
         new_role(account, "new")
-        made = account.iam.create_policy(PolicyName="new", PolicyDocument=ALLOW)["Policy"]["Arn"]
-        account.iam.attach_role_policy(RoleName="new", PolicyArn=made)
-        account.iam.detach_role_policy(RoleName="new", PolicyArn=made)
-        account.iam.delete_policy(PolicyArn=made)
+        policy_arn = account.iam.create_policy(PolicyName="new", PolicyDocument=ALLOW)["Policy"]["Arn"]
+        account.iam.attach_role_policy(RoleName="new", PolicyArn=policy_arn)
+        account.iam.detach_role_policy(RoleName="new", PolicyArn=policy_arn)
+        account.iam.delete_policy(PolicyArn=policy_arn)
         account.iam.delete_role(RoleName="new")
 
     def function(account):
@@ -150,11 +153,11 @@ def test_so_do_roles_policies_keys_and_functions(quiet, accounts):
         account.functions.delete_function(FunctionName="new")
 
     for work in (role_and_policy, function, Account.new_key):
-        assert_same_cost(quiet, accounts, work)
+        assert_same_cost(quiet_node, accounts, work)
 
 
 @pytest.mark.timeout(900)
-def test_pages_have_each_alias_key_and_grant_once(accounts):
+def test_pagination_returns_each_alias_key_and_grant_once(accounts):
     account = accounts[0]
     for operation, member, name, members in (
         ("list_aliases", "Aliases", "AliasName", {}), ("list_keys", "Keys", "KeyId", {}),
@@ -166,8 +169,8 @@ def test_pages_have_each_alias_key_and_grant_once(accounts):
         assert len(whole) > 5
 
 
-def test_pages_have_each_policy_once_also_beside_one_of_aws_with_its_name(quiet):
-    iam = as_somebody(quiet, neighbour(quiet).credentials, "iam")
+def test_pagination_returns_each_policy_once_despite_an_aws_name_clash(quiet_node):
+    iam = as_somebody(quiet_node, neighbour(quiet_node).credentials, "iam")
     own = [iam.create_policy(PolicyName=name, PolicyDocument=ALLOW)["Policy"]["Arn"] for name in ("a", "AdministratorAccess", "b", "b-1", "z")]
     for scope in ("All", "Local"):
         pages = iam.get_paginator("list_policies").paginate(Scope=scope, PaginationConfig={"PageSize": 1})
@@ -181,12 +184,12 @@ def test_pages_have_each_policy_once_also_beside_one_of_aws_with_its_name(quiet)
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    # The anchors of an audit trail would count as entries.
-    made = Cluster(tmp_path_factory.mktemp("parallel"), options=["--audit", "false"])
+    # Auditing is off, because its anchors would count as log entries.
+    new_cluster = Cluster(tmp_path_factory.mktemp("parallel"), options=["--audit", "false"])
     try:
-        yield made.start()
+        yield new_cluster.start()
     finally:
-        made.end()
+        new_cluster.end()
 
 
 @pytest.mark.timeout(600)
@@ -210,15 +213,15 @@ def test_parallel_changes_take_about_one_log_entry_each(cluster, service, node_c
 
 
 @pytest.mark.timeout(600)
-def test_a_stream_of_changes_through_the_leader_holds_up_no_revocation_and_no_secret(cluster):
+def test_stream_of_iam_changes_delays_neither_revocation_nor_secret_writes(cluster):
     leader, (follower, _) = cluster.leader_and_others()
     busy, name = user(leader, "iam:CreateUser"), new_name()
     iam, key = as_somebody(leader, busy.credentials, "iam"), busy.credentials["AccessKeyId"]
-    made = []
+    successes = []
 
     def stream():
         while (result := outcome(iam.create_user, UserName=new_name("user"))) == "ok":
-            made.append(result)
+            successes.append(result)
         return result
 
     with ThreadPoolExecutor(PARALLEL) as pool:
@@ -229,18 +232,18 @@ def test_a_stream_of_changes_through_the_leader_holds_up_no_revocation_and_no_se
                 node.client().put_secret_value(SecretId=name, SecretString=new_value())
         finally:
             follower.client(service="iam").update_access_key(UserName=busy.arn.rsplit("/", 1)[1], AccessKeyId=key, Status="Inactive")
-        # Calls that were waiting for their turn are decided when it comes: at most their answers were still on the way.
-        answered = len(made)
+        # Queued calls are authorized only when they run, so only responses already in flight can still be successes.
+        answered = len(successes)
         assert {one.result() for one in streams} == {"InvalidClientTokenId"}
-    assert len(made) <= answered + PARALLEL and len(made) < 1_000
+    assert len(successes) <= answered + PARALLEL and len(successes) < 1_000
 
 
-def test_import_takes_time_in_proportion_to_its_bad_lines(quiet, tmp_path):
+def test_import_time_is_linear_in_the_number_of_invalid_lines(quiet_node, tmp_path):
     def seconds(count):
         file = tmp_path / f"{count}.env"
         file.write_text("this is no variable\n" * count)
         before = resource.getrusage(resource.RUSAGE_CHILDREN)
-        done = conclave("import", "env", file, "--dry-run", "--format", "json", **quiet.client_environment())
+        done = conclave("import", "env", file, "--dry-run", "--format", "json", **quiet_node.client_environment())
         after = resource.getrusage(resource.RUSAGE_CHILDREN)
         assert done.returncode == 1 and f'"line {count}"' in done.stdout
         return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime

@@ -1,4 +1,6 @@
-"""No call holds an event loop or fills the memory: the largest input of every operation, with 1 GiB, while another client reads."""
+"""No call blocks an event loop or exhausts memory. Each operation gets its largest input on a node limited to 1 GiB,
+while another client reads.
+"""
 from __future__ import annotations
 
 import json
@@ -19,8 +21,8 @@ pytestmark = pytest.mark.about("kernel")
 
 SERVICES = ("secretsmanager", "iam", "sts", "kms", "ssm", "lambda", "cloudtrail")
 
-# The operations that botocore has no model of.
-OWN = {
+# Largest inputs of Conclave's own operations, for which botocore has no model.
+CONCLAVE_INPUTS = {
     "AbandonRotation": lambda stock: {"SecretId": stock.secret},
     "RetryRotation": lambda stock: {"SecretId": stock.secret},
     "DescribeRotation": lambda stock: {"SecretId": stock.secret},
@@ -51,8 +53,9 @@ OWN = {
     "GetFunctionCode": lambda stock: {"FunctionName": "a" * 64, "CodeSha256": text(64), "Part": 65_535},
 }
 
-# Operations whose input is read and decided about, and then refused for what this node lacks. All others must succeed.
-REFUSED = {
+# Operations whose input is parsed and authorized, but which then fail because this node lacks a prerequisite. All
+# others must succeed.
+EXPECTED_ERRORS = {
     "DeleteLoginProfile": "NoSuchEntity",
     "GetLoginProfile": "NoSuchEntity",
     "AssociateCrossAccountReplica": "InvalidRequestException",
@@ -80,13 +83,13 @@ def meter(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def key(meter):
-    """Of a user, for policies decide nothing about the root."""
+    """A user's access key, since policies are not evaluated for the root."""
     return user(meter.node, "*").credentials
 
 
 @pytest.fixture(scope="module")
 def operations(meter):
-    """By service, as the node itself lists them."""
+    """The node's operations by service, taken from its metrics."""
     address = (meter.node.data / "ops-address").read_text().strip()
     with urllib.request.urlopen(f"http://{address}/metrics", timeout=30) as page:
         found = defaultdict(set)
@@ -107,21 +110,21 @@ def code_of(answer):
 
 def faults_of(operation, cost):
     faults = [] if cost.is_within_limits else [f"{operation} {cost}"]
-    if code_of(cost.answer) != REFUSED.get(operation):
+    if code_of(cost.answer) != EXPECTED_ERRORS.get(operation):
         faults.append(f"{operation} was answered with {cost.answer.status} {cost.answer.body[:330]!r}")
     return faults
 
 
 def test_every_operation_has_a_largest_input(operations):
     assert set(operations) == {*SERVICES, "conclave"}
-    assert operations["conclave"] == set(OWN)
+    assert operations["conclave"] == set(CONCLAVE_INPUTS)
     for service in SERVICES:
         assert set(modelled(operations, service)) <= set(model(service).operation_names)
 
 
 @pytest.mark.timeout(900)  # a debug build stores the largest zip file in a minute
 @pytest.mark.parametrize("service", [SERVICES[0], *long_cases(*SERVICES[1:])])
-def test_the_largest_legal_input(meter, key, operations, service):
+def test_largest_valid_input_stays_within_limits(meter, key, operations, service):
     faults = []
     for operation in modelled(operations, service):
         cost = meter.cost(lambda name=operation: request(meter.node, key, service, name, Largest(meter.node, service, name).members))
@@ -129,14 +132,14 @@ def test_the_largest_legal_input(meter, key, operations, service):
     assert not faults, "\n".join(faults)
 
 
-def test_the_largest_input_of_our_own_operations(meter, key):
+def test_largest_input_of_conclave_operations_stays_within_limits(meter, key):
     node, faults = meter.node, []
 
     def own(operation):
-        body = json.dumps(OWN[operation](Largest(node, "conclave", operation))).encode()
+        body = json.dumps(CONCLAVE_INPUTS[operation](Largest(node, "conclave", operation))).encode()
         return signer(node, key, "conclave").sign(None, body, host=node.host, signed=[("X-Amz-Target", f"Conclave.{operation}")])
 
-    for operation in OWN:
+    for operation in CONCLAVE_INPUTS:
         faults += faults_of(operation, meter.cost(lambda name=operation: own(name)))
     form = b"Action=GetConsoleSession&Version=2011-06-15&DurationSeconds=3600&Unknown=".ljust(MIB, b"a")
     cost = meter.cost(lambda: signer(node, key, "sts").sign(None, form, host=node.host, content_type="application/x-www-form-urlencoded"))
@@ -145,7 +148,9 @@ def test_the_largest_input_of_our_own_operations(meter, key):
 
 
 def fill(shape, length):
-    """Values of this shape with `length` costly characters: in one text, and in as many as a list or a map can have."""
+    """Yields values of this shape with `length` expensive characters: in a single string, and spread over as many
+    strings as a list or map can hold.
+    """
     if shape.type_name == "string":
         yield text(length)
     elif shape.type_name == "structure":
@@ -162,8 +167,8 @@ def fill(shape, length):
 @LONG
 @pytest.mark.timeout(900)  # a debug build stores the largest zip file in a minute
 @pytest.mark.parametrize("service", SERVICES)
-def test_a_body_that_one_member_fills(meter, key, operations, service):
-    """Many members have no limit in the model. The others must be refused before their length costs anything."""
+def test_one_oversized_member_stays_within_limits(meter, key, operations, service):
+    """Many members have no limit in the model. The others must be rejected before their length costs anything."""
     faults, seen = [], set()
     for operation in modelled(operations, service):
         shape = model(service).operation_model(operation).input_shape

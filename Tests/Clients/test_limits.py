@@ -1,4 +1,4 @@
-"""Limits count what costs: inputs that are small for their price, and callers without a key who hold memory."""
+"""Resource limits: small inputs that are expensive to process, and unauthenticated callers that hold memory."""
 from __future__ import annotations
 
 import base64
@@ -33,7 +33,9 @@ def meter(tmp_path_factory):
         node.end()
 
 
-def cheaply(meter, make):
+# Sends the request that `make` builds, asserts that its CPU time and memory stay within the limits, and returns the
+# answer.
+def call_within_limits(meter, make):
     cost = meter.cost(make)
     assert cost.is_within_limits, str(cost)
     return cost.answer
@@ -47,18 +49,18 @@ def create_function(node, key, body):
     return signer(node, key, "lambda").sign(None, body, host=node.host, path=FUNCTIONS, content_type=None)
 
 
-def function(node, **members):
+def function_members(node, **members):
     return {"FunctionName": new_name("f"), "Role": make_role(node), "Runtime": "provided.al2023", "Handler": "run", **members}
 
 
-def code(byte_count):
+def random_zip(byte_count):
     return zipped({"bootstrap": random.Random(byte_count).randbytes(byte_count)})
 
 
 # ---------------------------------------------------------------- the simulator
 
 
-def simulation(actions, resources, length):
+def simulation_request(actions, resources, length):
     return {
         "PolicyInputList": [policy(ALLOW)], "ActionNames": [f"s3:Get{number}" for number in range(actions)], "MaxItems": 1_000,
         "ResourceArns": [f"arn:aws:s3:::{number}".ljust(length, "a") for number in range(resources)],
@@ -66,56 +68,56 @@ def simulation(actions, resources, length):
 
 
 @pytest.mark.parametrize("length", [35, 2_000])
-def test_a_page_of_a_simulation_is_bounded(meter, length):
+def test_simulation_page_size_is_bounded(meter, length):
     key = user(meter.node, "iam:SimulateCustomPolicy").credentials
-    answer = cheaply(meter, lambda: request(meter.node, key, "iam", "SimulateCustomPolicy", simulation(490, 490, length)))
+    answer = call_within_limits(meter, lambda: request(meter.node, key, "iam", "SimulateCustomPolicy", simulation_request(490, 490, length)))
     assert answer.status == 200 and b"<IsTruncated>true<" in answer.body and len(answer.body) < 8 * MIB
 
 
-def test_short_pages_of_a_simulation_add_up(meter):
-    question = simulation(8, 300, 2_000)
-    pages = list(meter.node.client(service="iam").get_paginator("simulate_custom_policy").paginate(**question))
+def test_simulation_pages_together_hold_all_results(meter):
+    members = simulation_request(8, 300, 2_000)
+    pages = list(meter.node.client(service="iam").get_paginator("simulate_custom_policy").paginate(**members))
     results = [result for page in pages for result in page["EvaluationResults"]]
-    assert len(pages) > 1 and [result["EvalActionName"] for result in results] == question["ActionNames"]
+    assert len(pages) > 1 and [result["EvalActionName"] for result in results] == members["ActionNames"]
     assert {len(result["ResourceSpecificResults"]) for result in results} == {300}
 
 
-def test_a_simulation_of_which_one_action_is_too_much_names_the_limit(meter):
+def test_simulation_error_names_the_size_limit_for_one_action(meter):
     statements = [{**ALLOW, "Condition": {"StringEquals": {f"s3:{number}".ljust(200, "k"): "v"}}} for number in range(20)]
     with refusal("InvalidInput", containing=["one action", "4194304 bytes"]):
-        meter.node.client(service="iam").simulate_custom_policy(**{**simulation(1, 900, 35), "PolicyInputList": [policy(*statements)]})
+        meter.node.client(service="iam").simulate_custom_policy(**{**simulation_request(1, 900, 35), "PolicyInputList": [policy(*statements)]})
 
 
 # ---------------------------------------------------------------- functions
 
 
 @LONG
-def test_the_zip_file_of_a_caller_without_rights_is_not_decoded(meter):
-    """It is not even base64, which only a caller with rights is told."""
+def test_zip_file_is_not_decoded_for_an_unauthorized_caller(meter):
+    """The zip file is not valid base64, but only an authorized caller gets that error."""
     node = meter.node
-    body = json.dumps({"Code": {"ZipFile": "!" * (66 * MIB)}, **function(node)}).encode()
-    nobody = user(node).credentials
-    assert cheaply(meter, lambda: create_function(node, nobody, body)).code == "AccessDeniedException"
-    assert cheaply(meter, lambda: create_function(node, root_key(node), body)).code == "SerializationException"
+    body = json.dumps({"Code": {"ZipFile": "!" * (66 * MIB)}, **function_members(node)}).encode()
+    unauthorized_key = user(node).credentials
+    assert call_within_limits(meter, lambda: create_function(node, unauthorized_key, body)).code == "AccessDeniedException"
+    assert call_within_limits(meter, lambda: create_function(node, root_key(node), body)).code == "SerializationException"
 
 
 @LONG
 @pytest.mark.parametrize("members", [
     lambda: {"Tags": {text(10_000): "v" for _ in range(4_000)}},
     lambda: {"Description": "a" * (66 * MIB)},
-    lambda: {"Code": {"ZipFile": base64.b64encode(code(2 * MIB)).decode()}, "Description": "a" * MIB},
+    lambda: {"Code": {"ZipFile": base64.b64encode(random_zip(2 * MIB)).decode()}, "Description": "a" * MIB},
 ], ids=["tags", "description", "beside a zip file"])
-def test_only_the_zip_file_may_be_long(meter, members):
+def test_only_the_zip_file_may_exceed_the_body_limit(meter, members):
     node = meter.node
-    call = create_function(node, user(node).credentials, json.dumps({"Code": {}, **function(node), **members()}, ensure_ascii=False).encode())
-    answer = cheaply(meter, lambda: call)
+    call = create_function(node, user(node).credentials, json.dumps({"Code": {}, **function_members(node), **members()}, ensure_ascii=False).encode())
+    answer = call_within_limits(meter, lambda: call)
     assert (answer.status, answer.message) == (413, "The members other than ZipFile may have 1048576 bytes together.")
 
 
 @pytest.mark.parametrize("escapes", [{}, {"/": "\\/", "+": "\\u002B"}], ids=["plain", "as PHP and .NET write it"])
-def test_a_long_zip_file_arrives_whole(meter, escapes):
-    node, content = meter.node, code(2 * MIB + 1)
-    members = function(node, Description='"ZipFile": "')
+def test_large_zip_file_arrives_intact(meter, escapes):
+    node, content = meter.node, random_zip(2 * MIB + 1)
+    members = function_members(node, Description='"ZipFile": "')
     body = json.dumps({"Description": members.pop("Description"), "Other": {"ZipFile": "x"}, "Code": {"ZipFile": "@"}, **members}, indent=1)
     body = body.replace("@", base64.b64encode(content).decode().translate(str.maketrans(escapes)))
     answer = node.send(create_function(node, root_key(node), body.encode()).render())
@@ -123,23 +125,23 @@ def test_a_long_zip_file_arrives_whole(meter, escapes):
     assert answer.json["CodeSha256"] == base64.b64encode(hashlib.sha256(content).digest()).decode()
 
 
-def test_the_signature_covers_a_long_body(meter):
+def test_signature_covers_a_large_body(meter):
     node = meter.node
-    call = create_function(node, root_key(node), json.dumps(function(node, Code={"ZipFile": "AAAA" * MIB})).encode())
+    call = create_function(node, root_key(node), json.dumps(function_members(node, Code={"ZipFile": "AAAA" * MIB})).encode())
     answer = node.send(replace(call, body=call.body.replace(b"AAAA", b"AAAB", 1)).render())
     assert (answer.status, answer.code) == (403, "InvalidSignatureException")
 
 
-def test_other_operations_of_lambda_take_no_long_body(meter):
+def test_other_lambda_operations_reject_a_large_body(meter):
     with refusal("RequestEntityTooLargeException", containing=["1048576 bytes"], status=413):
         meter.node.client(service="lambda", check_parameters=False).update_function_configuration(
             FunctionName=register(meter.node), Description="a" * (2 * MIB))
 
 
-# ---------------------------------------------------------------- decisions
+# ---------------------------------------------------------------- policy evaluation
 
 
-def costly_denial(*actions):
+def expensive_deny_statement(*actions):
     patterns = [f"*{'a' * 20}b{number}*" for number in range(300)]
     return {**let("*", *actions), "Effect": "Deny", "Condition": {"ForAnyValue:StringLike": {"aws:TagKeys": patterns}}}
 
@@ -148,14 +150,14 @@ def tag_keys(count):
     return [f"{number}".ljust(128, "a") for number in range(count)]
 
 
-def test_a_decision_that_takes_too_many_steps_denies(meter):
+def test_policy_evaluation_over_the_step_limit_denies(meter):
     node, name = meter.node, new_name()
     node.client().create_secret(Name=name, SecretString="v")
-    node.client().put_resource_policy(SecretId=name, ResourcePolicy=policy(costly_denial("secretsmanager:UntagResource")))
+    node.client().put_resource_policy(SecretId=name, ResourcePolicy=policy(expensive_deny_statement("secretsmanager:UntagResource")))
     key = user(node, "secretsmanager:*").credentials
 
     def untag(count):
-        return cheaply(meter, lambda: request(node, key, "secretsmanager", "UntagResource", {"SecretId": name, "TagKeys": tag_keys(count)}))
+        return call_within_limits(meter, lambda: request(node, key, "secretsmanager", "UntagResource", {"SecretId": name, "TagKeys": tag_keys(count)}))
 
     denied = untag(500)
     assert denied.code == "AccessDeniedException" and "more than 250000 steps" in denied.message
@@ -164,14 +166,14 @@ def test_a_decision_that_takes_too_many_steps_denies(meter):
     assert node.client().untag_resource(SecretId=name, TagKeys=["team", "stage"])
 
 
-def test_a_grant_does_not_overrule_a_decision_that_took_too_many_steps(meter):
+def test_kms_grant_does_not_override_a_step_limit_denial(meter):
     node = meter.node
-    somebody, names = user(node), [f"*{'a' * 20}b{number}*" for number in range(300)]
+    grantee, names = user(node), [f"*{'a' * 20}b{number}*" for number in range(300)]
     key = make_key(node, {**let("*", "kms:Encrypt"), "Effect": "Deny", "Condition": {"StringLike": {"kms:EncryptionContext:k": names}}})
-    node.client(service="kms").create_grant(KeyId=key, GranteePrincipal=somebody.arn, Operations=["Encrypt"])
-    somebody.kms.encrypt(KeyId=key, Plaintext=b"x", EncryptionContext={"k": "short"})
+    node.client(service="kms").create_grant(KeyId=key, GranteePrincipal=grantee.arn, Operations=["Encrypt"])
+    grantee.kms.encrypt(KeyId=key, Plaintext=b"x", EncryptionContext={"k": "short"})
     with refusal("AccessDeniedException", containing=["250000 steps"]):
-        somebody.kms.encrypt(KeyId=key, Plaintext=b"x", EncryptionContext={"k": "a" * 8_000})
+        grantee.kms.encrypt(KeyId=key, Plaintext=b"x", EncryptionContext={"k": "a" * 8_000})
 
 
 # ---------------------------------------------------------------- lists
@@ -179,7 +181,7 @@ def test_a_grant_does_not_overrule_a_decision_that_took_too_many_steps(meter):
 
 @pytest.mark.parametrize("operation, member", [("list_roles", "Roles"), ("get_account_authorization_details", "RoleDetailList")])
 @LONG
-def test_a_page_of_long_documents_ends_early(own_node, operation, member):
+def test_pages_are_shorter_when_policy_documents_are_large(own_node, operation, member):
     iam = own_node.client(service="iam")
     names = [f"r{number:02}" for number in range(12)]
     for name in names:
@@ -189,16 +191,16 @@ def test_a_page_of_long_documents_ends_early(own_node, operation, member):
 
 
 @LONG
-def test_a_page_of_the_largest_secrets_is_cheap(meter):
+def test_listing_the_largest_secrets_stays_within_limits(meter):
     node, prefix = meter.node, new_name()
     tags = [{"Key": f"{number}".ljust(128, "\U0001f511"), "Value": "\x01" * 256} for number in range(50)]
     for number in range(100):
         node.client().create_secret(Name=f"{prefix}/{number}", Description="\x01" * 2_048, Tags=tags)
-    answer = cheaply(meter, lambda: node.sign("ListSecrets", {"Filters": [{"Key": "name", "Values": [prefix]}]}))
+    answer = call_within_limits(meter, lambda: node.sign("ListSecrets", {"Filters": [{"Key": "name", "Values": [prefix]}]}))
     assert len(answer.json["SecretList"]) == 100
 
 
-def test_a_search_for_too_many_words_names_the_limit(sm):
+def test_search_with_too_many_words_names_the_limit(sm):
     with refusal("InvalidParameterException", containing=["1000 words"]):
         sm.list_secrets(Filters=[{"Key": "all", "Values": ["a " * 200] * 10}])
 
@@ -211,34 +213,37 @@ def test_a_search_for_too_many_words_names_the_limit(sm):
     (json.dumps([0] * 5_000), "The JSON has more than 4096 values."),
     ("9" * 40, "A number in the JSON has more than 32 characters, or an exponent of more than 3 digits."),
 ], ids=["depth", "values", "number"])
-def test_json_past_a_limit_is_told_which(node, value, message):
+def test_json_error_names_the_exceeded_limit(node, value, message):
     answer = node.call("ListSecrets", f'{{"Unknown": {value}}}'.encode())
     assert (answer.status, answer.code, answer.message) == (400, "SerializationException", message)
 
 
-def test_long_names_of_parameters_are_cheap(meter):
+def test_long_form_parameter_names_stay_within_limits(meter):
     node = meter.node
     form = "&".join(["Action=GetCallerIdentity&Version=2011-06-15", *(f"{text(680)}=" for _ in range(990))]).encode()
     call = signer(node, root_key(node), "sts").sign(None, form, host=node.host, content_type="application/x-www-form-urlencoded")
-    assert cheaply(meter, lambda: call).status == 200
+    assert call_within_limits(meter, lambda: call).status == 200
 
 
-# ---------------------------------------------------------------- callers without a key
+# ---------------------------------------------------------------- unauthenticated callers
 
 
 @contextlib.contextmanager
 def unfinished_requests(node, path, byte_counts):
-    """From the address that everybody has here, and with a real access key id. Each lacks its last byte."""
-    guesser = with_options(node.signer, secret_access_key="not the secret", service="lambda" if path == FUNCTIONS else "secretsmanager")
+    """Holds open wrongly signed requests that lack their last byte.
+
+    They use a real access key ID, and the same source address as the legitimate clients.
+    """
+    wrong_signer = with_options(node.signer, secret_access_key="not the secret", service="lambda" if path == FUNCTIONS else "secretsmanager")
     with contextlib.ExitStack() as connections:
         for byte_count in byte_counts:
-            data = guesser.sign("PutSecretValue", b" " * byte_count, host=node.host, path=path).render()
-            with contextlib.suppress(OSError):  # the node may have ended it
+            data = wrong_signer.sign("PutSecretValue", b" " * byte_count, host=node.host, path=path).render()
+            with contextlib.suppress(OSError):  # the node may have closed the connection
                 connections.enter_context(node.connect()).send(data[:-1])
         yield
 
 
-def test_unfinished_requests_without_a_key_leave_room_for_others(make_node):
+def test_unfinished_unauthenticated_requests_do_not_block_other_clients(make_node):
     node = start_capped(make_node(log_level="info"))
     name = node.client().create_secret(Name=new_name(), SecretString="v")["Name"]
     with unfinished_requests(node, "/", [MIB] * 260 + [60_000] * 30 + [2_000] * 40):
@@ -252,9 +257,9 @@ def test_unfinished_requests_without_a_key_leave_room_for_others(make_node):
 
 
 @LONG
-def test_the_retry_of_a_signed_upload_takes_the_memory_of_unsigned_ones(make_node):
+def test_retried_signed_upload_evicts_unauthenticated_uploads(make_node):
     node = start_capped(make_node(log_level="info"))
-    members = function(node, Code={"ZipFile": code(8 * MIB)})
+    members = function_members(node, Code={"ZipFile": random_zip(8 * MIB)})
     functions = node.client(service="lambda")
     with unfinished_requests(node, FUNCTIONS, [66 * MIB] * 3):
         with refusal("ServiceUnavailableException", containing=["Send the same request again"], status=503):

@@ -1,4 +1,4 @@
-"""`conclave login` and `logout`, and our commands with the profile of a person who has signed in."""
+"""`conclave login` and `logout`, and how other commands use the profile of a signed-in person."""
 from __future__ import annotations
 
 import base64
@@ -24,7 +24,7 @@ from support.waiting import wait_for
 pytestmark = pytest.mark.about("login", "signin")
 
 PROFILE = ("--profile", "conclave")
-ADVICE = "run 'conclave login --profile conclave'"
+LOGIN_HINT = "run 'conclave login --profile conclave'"
 
 
 @pytest.fixture(scope="module")
@@ -35,22 +35,24 @@ def provider(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ScriptedProvi
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory, provider: ScriptedProvider) -> Iterator[Node]:
-    """Members of `staff` have two roles: `admin` may do everything, and `reader` reads their own folder."""
+    """A node with sign-in enabled. The group `staff` has two roles: `admin` may do everything, and `reader` may read
+    the person's own folder.
+    """
     made = Node(tmp_path_factory.mktemp("login"))
     try:
         made.init()
         made.start()
         enable(made, provider)
         for role in ("admin", "reader"):
-            administer(made, "sign-in", "grant", "--group", "staff", "--role", role)
+            run_as_admin(made, "sign-in", "grant", "--group", "staff", "--role", role)
         made.client(service="iam").attach_role_policy(RoleName="admin", PolicyArn="arn:aws:iam::aws:policy/AdministratorAccess")
-        administer(made, "access", "grant", "--role", "reader", "--read", "home/${aws:SourceIdentity}/*")
+        run_as_admin(made, "access", "grant", "--role", "reader", "--read", "home/${aws:SourceIdentity}/*")
         yield made
     finally:
         made.end()
 
 
-def administer(node: Node, *arguments: object) -> None:
+def run_as_admin(node: Node, *arguments: object) -> None:
     done = conclave(*arguments, **node.client_environment())
     assert done.returncode == 0, done.stderr
 
@@ -63,14 +65,14 @@ def person(provider: ScriptedProvider) -> str:
 
 
 @pytest.fixture
-def blank(tmp_path: Path, server: Node, provider: ScriptedProvider) -> Laptop:
+def unconfigured_laptop(tmp_path: Path, server: Node, provider: ScriptedProvider) -> Laptop:
     return Laptop(tmp_path, server, Browser(server, provider))
 
 
 @pytest.fixture
-def laptop(blank: Laptop) -> Laptop:
-    blank.add_profile("--helper", "conclave")
-    return blank
+def laptop(unconfigured_laptop: Laptop) -> Laptop:
+    unconfigured_laptop.add_profile("--helper", "conclave")
+    return unconfigured_laptop
 
 
 @pytest.fixture
@@ -80,7 +82,7 @@ def signed_in(laptop: Laptop, person: str) -> Laptop:
 
 
 @pytest.fixture
-def nowhere() -> Iterator[str]:
+def dead_endpoint() -> Iterator[str]:
     """An endpoint that refuses connections."""
     with socket.socket() as reserved:
         reserved.bind(("127.0.0.1", 0))
@@ -91,7 +93,7 @@ def cluster_options(node: Node) -> tuple:
     return "--endpoint-url", node.endpoint, "--region", node.region, "--ca-bundle", node.ca_file
 
 
-def works(node: Node, credentials: dict) -> bool:
+def credentials_work(node: Node, credentials: dict) -> bool:
     return outcome(node.client(service="sts", **credentials).get_caller_identity) == "ok"
 
 
@@ -99,7 +101,7 @@ def works(node: Node, credentials: dict) -> bool:
 
 
 @pytest.mark.parametrize("way", [(), ("--remote",)])
-def test_a_person_reads_their_folder(server: Node, laptop: Laptop, person: str, way: tuple) -> None:
+def test_signed_in_person_reads_only_their_own_folder(server: Node, laptop: Laptop, person: str, way: tuple) -> None:
     value = new_value()
     for name in (f"home/{person}/db", f"home/{person}2/db"):
         server.client().create_secret(Name=name, SecretString=value)
@@ -112,34 +114,34 @@ def test_a_person_reads_their_folder(server: Node, laptop: Laptop, person: str, 
     assert outcome(client.get_secret_value, SecretId=f"home/{person}2/db") == "AccessDeniedException"
 
 
-def test_the_first_sign_in_writes_the_profile(server: Node, blank: Laptop, person: str) -> None:
-    output = blank.login(person, *PROFILE, *cluster_options(server), "--format", "json")
+def test_the_first_sign_in_writes_the_profile(server: Node, unconfigured_laptop: Laptop, person: str) -> None:
+    output = unconfigured_laptop.login(person, *PROFILE, *cluster_options(server), "--format", "json")
     session = json.loads(output.splitlines()[-1])["session"]
-    assert blank.profile() == {
+    assert unconfigured_laptop.profile() == {
         "region": server.region, "endpoint_url": server.endpoint, "ca_bundle": server.ca_file, "services": "conclave", "login_session": session,
     }
-    assert f"signin =\n  endpoint_url = {server.endpoint}\n" in blank.config.read_text()
-    assert works(server, blank.credentials())
+    assert f"signin =\n  endpoint_url = {server.endpoint}\n" in unconfigured_laptop.config.read_text()
+    assert credentials_work(server, unconfigured_laptop.credentials())
 
 
-def test_the_rest_of_the_file_stays(server: Node, blank: Laptop, person: str) -> None:
+def test_login_preserves_the_rest_of_the_config_file(server: Node, unconfigured_laptop: Laptop, person: str) -> None:
     before = "# mine\r\n[default]\r\nregion=x\r\n\r\n[profile  conclave]\r\n  output = json\r\n  s3 =\r\n    region = nested\r\n"
     after = "\r\n; others\r\n[services conclave]\r\ns3 =\r\n  endpoint_url = https://127.0.0.1:1\r\n"
-    real = blank.home / "dotfile"
+    real = unconfigured_laptop.home / "dotfile"
     real.write_bytes((before + after).encode())
     real.chmod(0o640)
-    blank.config.parent.mkdir()
-    blank.config.symlink_to(real)
-    blank.login(person, *PROFILE, *cluster_options(server), role="reader")
+    unconfigured_laptop.config.parent.mkdir()
+    unconfigured_laptop.config.symlink_to(real)
+    unconfigured_laptop.login(person, *PROFILE, *cluster_options(server), role="reader")
     first = real.read_bytes().decode()
     assert first.startswith(before) and after in first and first.count("\n") == first.count("\r\n")
-    assert blank.config.is_symlink() and real.stat().st_mode & 0o777 == 0o640
-    assert {"region": server.region, "s3": {"region": "nested"}, "services": "conclave-sign-in"}.items() <= blank.profile().items()
-    blank.login(person, *PROFILE, role="admin")
+    assert unconfigured_laptop.config.is_symlink() and real.stat().st_mode & 0o777 == 0o640
+    assert {"region": server.region, "s3": {"region": "nested"}, "services": "conclave-sign-in"}.items() <= unconfigured_laptop.profile().items()
+    unconfigured_laptop.login(person, *PROFILE, role="admin")
     assert real.read_bytes().decode() == first.replace("/reader/", "/admin/")
 
 
-def test_the_browser_opens_and_only_its_answer_counts(laptop: Laptop, person: str) -> None:
+def test_login_opens_the_browser_and_ignores_stray_callbacks(laptop: Laptop, person: str) -> None:
     script, opened = laptop.home / "browser", laptop.home / "opened"
     script.write_text(f'#!/bin/sh\necho "$1" > {opened}\n')
     script.chmod(0o700)
@@ -168,30 +170,30 @@ def test_cancel_and_a_wrong_code_change_nothing(laptop: Laptop) -> None:
     assert laptop.config.read_text() == before and not (laptop.home / ".aws/login").exists()
 
 
-def test_profiles_that_cannot_sign_in(server: Node, laptop: Laptop, nowhere: str) -> None:
+def test_login_rejects_unsuitable_profiles(server: Node, laptop: Laptop, dead_endpoint: str) -> None:
     with laptop.config.open("a") as file:
-        file.write(f"[default]\nregion = x\n[profile other]\nendpoint_url = {nowhere}\n")
+        file.write(f"[default]\nregion = x\n[profile other]\nendpoint_url = {dead_endpoint}\n")
     keys = laptop.home / ".aws/credentials"
     keys.write_text("[keyed]\naws_access_key_id = A\naws_secret_access_key = B\n")
     keys.chmod(0o600)
-    here = cluster_options(server)
+    server_options = cluster_options(server)
     for options, words in (
         (("--profile", "new"), "names no cluster"), (("--profile", "new", "--endpoint-url", server.endpoint), "--region"),
-        (("--profile", "conclave-tools"), "credential_process"), (("--profile", "keyed", *here), "has a key"), (here, "all AWS clients"),
-        (("--profile", "a]\n[b", *here), "not a name"), (("--profile", "other", *here), "names another cluster"),
+        (("--profile", "conclave-tools"), "credential_process"), (("--profile", "keyed", *server_options), "has a key"), (server_options, "all AWS clients"),
+        (("--profile", "a]\n[b", *server_options), "not a name"), (("--profile", "other", *server_options), "names another cluster"),
         (("--profile", "other", "--region", "x"), "no answer"),
     ):
         done = laptop.run("login", *options)
         assert done.returncode == 1 and words in done.stderr and "/v1/authorize" not in done.stderr, options
-    assert "not a regular file" in refusal(laptop.run("login", *PROFILE, *here, AWS_CONFIG_FILE=str(laptop.home)))
+    assert "not a regular file" in refusal(laptop.run("login", *PROFILE, *server_options, AWS_CONFIG_FILE=str(laptop.home)))
 
 
-def test_without_sign_in(node: Node, blank: Laptop) -> None:
-    assert "not enabled" in refusal(blank.run("login", *cluster_options(node)))
+def test_commands_fail_if_sign_in_is_not_enabled(node: Node, unconfigured_laptop: Laptop) -> None:
+    assert "not enabled" in refusal(unconfigured_laptop.run("login", *cluster_options(node)))
     assert "not enabled" in refusal(conclave("sign-in", "profile", **node.client_environment()))
 
 
-def test_the_profile_to_hand_out(server: Node) -> None:
+def test_sign_in_profile_prints_a_config_for_users(server: Node) -> None:
     done = conclave("sign-in", "profile", "--name", "work", "--format", "json", **server.client_environment())
     config = configparser.ConfigParser()
     config.read_string(json.loads(done.stdout)["config"])
@@ -206,7 +208,7 @@ def test_the_profile_to_hand_out(server: Node) -> None:
 # -- using the session
 
 
-def test_every_kind_of_command_uses_and_renews_it(server: Node, signed_in: Laptop) -> None:
+def test_every_kind_of_command_uses_and_renews_the_session(server: Node, signed_in: Laptop) -> None:
     name, source = new_name(), signed_in.home / "secrets.json"
     source.write_text(json.dumps({name: new_value()}))
     copy = ("import", "aws", "--from-profile", "conclave", "--from-endpoint-url", server.endpoint, "--from-region", server.region)
@@ -223,7 +225,7 @@ def test_every_kind_of_command_uses_and_renews_it(server: Node, signed_in: Lapto
     assert signed_in.cache.read_bytes() == fresh
 
 
-def test_a_key_comes_first_as_before(server: Node, signed_in: Laptop) -> None:
+def test_access_key_takes_precedence_over_the_session(server: Node, signed_in: Laptop) -> None:
     keys = signed_in.home / ".aws/credentials"
     keys.write_text("[conclave]\naws_access_key_id = KEY\naws_secret_access_key = B\n")
     keys.chmod(0o600)
@@ -232,7 +234,7 @@ def test_a_key_comes_first_as_before(server: Node, signed_in: Laptop) -> None:
     assert "no cluster to ask" in refusal(signed_in.run("agent", "credentials", *PROFILE))
 
 
-def test_botocore_shares_the_cache(server: Node, signed_in: Laptop, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_botocore_shares_the_token_cache(server: Node, signed_in: Laptop, monkeypatch: pytest.MonkeyPatch) -> None:
     def key_of(profile: str) -> str:
         session = signed_in.botocore(monkeypatch, profile)
         assert "assumed-role/admin/" in session.create_client("sts", endpoint_url=server.endpoint).get_caller_identity()["Arn"]
@@ -240,26 +242,26 @@ def test_botocore_shares_the_cache(server: Node, signed_in: Laptop, monkeypatch:
 
     assert key_of("conclave") == key_of("conclave-tools") == signed_in.token["accessToken"]["accessKeyId"]
     old = signed_in.age()
-    theirs = key_of("conclave")
-    assert old != theirs == signed_in.credentials()["aws_access_key_id"]
+    botocore_key = key_of("conclave")
+    assert old != botocore_key == signed_in.credentials()["aws_access_key_id"]
     signed_in.age()
-    assert theirs != signed_in.credentials()["aws_access_key_id"] == key_of("conclave")
+    assert botocore_key != signed_in.credentials()["aws_access_key_id"] == key_of("conclave")
 
 
-def test_processes_renew_at_once(server: Node, signed_in: Laptop) -> None:
+def test_concurrent_renewals_all_succeed(server: Node, signed_in: Laptop) -> None:
     signed_in.age()
     with ThreadPoolExecutor(6) as pool:
         results = list(pool.map(lambda _: signed_in.credentials(), range(6)))
-    assert all(works(server, credentials) for credentials in results)
+    assert all(credentials_work(server, credentials) for credentials in results)
     assert list(signed_in.cache.parent.iterdir()) == [signed_in.cache]
     signed_in.age()
-    assert works(server, signed_in.credentials())
+    assert credentials_work(server, signed_in.credentials())
 
 
-def test_where_renewals_go(server: Node, signed_in: Laptop, nowhere: str) -> None:
+def test_renewal_uses_the_endpoint_from_the_flag_or_profile(server: Node, signed_in: Laptop, dead_endpoint: str) -> None:
     old, config = signed_in.age(), signed_in.config.read_text()
-    assert signed_in.credentials(AWS_ENDPOINT_URL=nowhere)["aws_access_key_id"] != old
-    signed_in.config.write_text(config.replace(server.endpoint, nowhere))
+    assert signed_in.credentials(AWS_ENDPOINT_URL=dead_endpoint)["aws_access_key_id"] != old
+    signed_in.config.write_text(config.replace(server.endpoint, dead_endpoint))
     assert signed_in.age(200) == signed_in.credentials()["aws_access_key_id"]
     old = signed_in.age()
     assert "no answer" in refusal(signed_in.run("function", "list", *PROFILE))
@@ -268,17 +270,17 @@ def test_where_renewals_go(server: Node, signed_in: Laptop, nowhere: str) -> Non
     assert "no cluster to ask" in refusal(signed_in.run("function", "list", *PROFILE))
 
 
-def test_another_cluster_renews_and_ends_nothing(server: Node, signed_in: Laptop, nowhere: str) -> None:
-    claims = base64.urlsafe_b64encode(json.dumps({"iss": nowhere}).encode()).decode()
-    signed_in.config.write_text(signed_in.config.read_text().replace(server.endpoint, nowhere))
-    here = ("--endpoint-url", server.endpoint)
-    assert signed_in.age(200, idToken=f"e30.{claims}.") == signed_in.credentials(*here)["aws_access_key_id"]
+def test_session_is_not_renewed_or_ended_at_another_cluster(server: Node, signed_in: Laptop, dead_endpoint: str) -> None:
+    claims = base64.urlsafe_b64encode(json.dumps({"iss": dead_endpoint}).encode()).decode()
+    signed_in.config.write_text(signed_in.config.read_text().replace(server.endpoint, dead_endpoint))
+    server_options = ("--endpoint-url", server.endpoint)
+    assert signed_in.age(200, idToken=f"e30.{claims}.") == signed_in.credentials(*server_options)["aws_access_key_id"]
     signed_in.age()
-    assert "another cluster" in refusal(signed_in.run("function", "list", *PROFILE, *here))
-    assert "another cluster" in refusal(signed_in.run("logout", *PROFILE, *here))
+    assert "another cluster" in refusal(signed_in.run("function", "list", *PROFILE, *server_options))
+    assert "another cluster" in refusal(signed_in.run("logout", *PROFILE, *server_options))
 
 
-def test_a_session_of_aws_is_left_alone(signed_in: Laptop) -> None:
+def test_session_issued_by_aws_is_not_touched(signed_in: Laptop) -> None:
     claims = base64.urlsafe_b64encode(json.dumps({"iss": "https://signin.aws.amazon.com/signin"}).encode()).decode()
     signed_in.age(idToken=f"e30.{claims}.x")
     before = signed_in.cache.read_bytes()
@@ -288,20 +290,20 @@ def test_a_session_of_aws_is_left_alone(signed_in: Laptop) -> None:
     assert signed_in.cache.read_bytes() == before
 
 
-def test_a_missing_or_ended_session_says_what_to_run(server: Node, laptop: Laptop, person: str) -> None:
-    def is_advised(*command: str) -> bool:
-        return ADVICE in refusal(laptop.run(*command, *PROFILE))
+def test_missing_or_ended_session_suggests_the_login_command(server: Node, laptop: Laptop, person: str) -> None:
+    def suggests_login(*command: str) -> bool:
+        return LOGIN_HINT in refusal(laptop.run(*command, *PROFILE))
 
-    assert is_advised("sign-in", "sessions")
+    assert suggests_login("sign-in", "sessions")
     laptop.login(person, *PROFILE, role="admin")
     assert conclave("sign-in", "end", person, "--data-dir", server.data).returncode == 0
-    assert is_advised("sign-in", "sessions") and is_advised("function", "list") and is_advised("access", "grant", "--role", "r", "--read", "x")
+    assert suggests_login("sign-in", "sessions") and suggests_login("function", "list") and suggests_login("access", "grant", "--role", "r", "--read", "x")
     laptop.age()
-    assert is_advised("agent", "credentials")
+    assert suggests_login("agent", "credentials")
     token = laptop.token
     for damaged in ("", "[]", json.dumps({**token, "dpopKey": "x"}), json.dumps({**token, "accessToken": {}})):
         laptop.cache.write_text(damaged)
-        assert is_advised("function", "list")
+        assert suggests_login("function", "list")
     laptop.login(person, *PROFILE)
     laptop.cache.chmod(0o644)
     assert "chmod 600" in refusal(laptop.run("function", "list", *PROFILE))
@@ -310,30 +312,30 @@ def test_a_missing_or_ended_session_says_what_to_run(server: Node, laptop: Lapto
 # -- signing out
 
 
-def test_logout_ends_the_session(server: Node, signed_in: Laptop, nowhere: str) -> None:
+def test_logout_ends_the_session(server: Node, signed_in: Laptop, dead_endpoint: str) -> None:
     credentials, config = signed_in.credentials(), signed_in.config.read_text()
-    done = signed_in.run("logout", *PROFILE, "--format", "json", AWS_ENDPOINT_URL=nowhere)
+    done = signed_in.run("logout", *PROFILE, "--format", "json", AWS_ENDPOINT_URL=dead_endpoint)
     assert json.loads(done.stdout) == {"profile": "conclave", "ended_session": signed_in.profile()["login_session"]}
-    assert not works(server, credentials) and not signed_in.cache.exists() and signed_in.config.read_text() == config
+    assert not credentials_work(server, credentials) and not signed_in.cache.exists() and signed_in.config.read_text() == config
     again = signed_in.run("logout", *PROFILE)
     assert again.returncode == 0 and "not signed in" in again.stdout
-    assert ADVICE in refusal(signed_in.run("function", "list", *PROFILE))
+    assert LOGIN_HINT in refusal(signed_in.run("function", "list", *PROFILE))
     assert "lacks the profile" in refusal(signed_in.run("logout", "--profile", "typo"))
 
 
-def test_another_role_ends_the_former_session_unless_a_profile_uses_it(server: Node, signed_in: Laptop, person: str) -> None:
+def test_switching_roles_ends_the_old_session_unless_a_profile_uses_it(server: Node, signed_in: Laptop, person: str) -> None:
     admin, file = signed_in.credentials(), signed_in.cache
     signed_in.login(person, *PROFILE, role="reader")
-    assert not works(server, admin) and not file.exists()
+    assert not credentials_work(server, admin) and not file.exists()
     reader, file = signed_in.credentials(), signed_in.cache
     with signed_in.config.open("a") as config:
         config.write(f"[profile second]\nlogin_session = {signed_in.profile()['login_session']}\n")
     signed_in.login(person, *PROFILE, role="admin")
-    assert works(server, reader) and file.exists()
+    assert credentials_work(server, reader) and file.exists()
 
 
-def test_logout_without_the_cluster_says_so(signed_in: Laptop, nowhere: str) -> None:
-    assert "was not ended" in refusal(signed_in.run("logout", *PROFILE, "--endpoint-url", nowhere))
+def test_logout_reports_an_unreachable_cluster_and_clears_the_cache(signed_in: Laptop, dead_endpoint: str) -> None:
+    assert "was not ended" in refusal(signed_in.run("logout", *PROFILE, "--endpoint-url", dead_endpoint))
     assert not signed_in.cache.exists()
 
 
@@ -342,18 +344,18 @@ def test_logout_without_the_cluster_says_so(signed_in: Laptop, nowhere: str) -> 
 
 @pytest.mark.real
 @pytest.mark.parametrize("signs_in", ["aws", "conclave"])
-def test_the_aws_cli_and_conclave_share_a_session(server: Node, blank: Laptop, person: str, signs_in: str) -> None:
+def test_the_aws_cli_and_conclave_share_a_session(server: Node, unconfigured_laptop: Laptop, person: str, signs_in: str) -> None:
     aws = conda("awscli=2") / "bin" / "aws"
 
     def key_of(profile: str) -> Any:
-        done = blank.run("configure", "export-credentials", "--profile", profile, program=aws, PATH=f"{aws.parent}:{blank.environment['PATH']}")
+        done = unconfigured_laptop.run("configure", "export-credentials", "--profile", profile, program=aws, PATH=f"{aws.parent}:{unconfigured_laptop.environment['PATH']}")
         assert done.returncode == 0, done.stderr
         return json.loads(done.stdout)["AccessKeyId"]
 
-    blank.add_profile()
-    blank.login(person, *PROFILE, program=aws if signs_in == "aws" else None)
-    assert key_of("conclave-tools") == blank.credentials()["aws_access_key_id"]
-    assert blank.age() != blank.credentials()["aws_access_key_id"] == key_of("conclave")
-    assert blank.age() != key_of("conclave") == blank.credentials()["aws_access_key_id"]
-    credentials = blank.credentials()
-    assert works(server, credentials) and blank.run("logout", *PROFILE).returncode == 0 and not works(server, credentials)
+    unconfigured_laptop.add_profile()
+    unconfigured_laptop.login(person, *PROFILE, program=aws if signs_in == "aws" else None)
+    assert key_of("conclave-tools") == unconfigured_laptop.credentials()["aws_access_key_id"]
+    assert unconfigured_laptop.age() != unconfigured_laptop.credentials()["aws_access_key_id"] == key_of("conclave")
+    assert unconfigured_laptop.age() != key_of("conclave") == unconfigured_laptop.credentials()["aws_access_key_id"]
+    credentials = unconfigured_laptop.credentials()
+    assert credentials_work(server, credentials) and unconfigured_laptop.run("logout", *PROFILE).returncode == 0 and not credentials_work(server, credentials)

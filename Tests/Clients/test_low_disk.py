@@ -1,4 +1,4 @@
-"""Access can be revoked while a disk is low. A node is made low by a reserve that no disk has."""
+"""Access can be revoked while disk space is low. The tests simulate low space with a reserve larger than any disk."""
 from __future__ import annotations
 
 import json
@@ -17,10 +17,10 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kernel")
 
-LOW = ["--reserve-free-bytes", str(1 << 50)]
+LOW_DISK_OPTIONS = ["--reserve-free-bytes", str(1 << 50)]
 READ = {"Effect": "Allow", "Action": "secretsmanager:GetSecretValue", "Resource": "*"}
 DENY = {"Effect": "Deny", "Action": "*", "Resource": "*"}
-FULL = ("ServiceUnavailable", "ServiceUnavailableException")
+DISK_FULL_CODES = ("ServiceUnavailable", "ServiceUnavailableException")
 
 
 def name_of(somebody):
@@ -28,7 +28,7 @@ def name_of(somebody):
 
 
 def refuses_writes(node):
-    return outcome(node.client().create_secret, Name=new_name()) in FULL
+    return outcome(node.client().create_secret, Name=new_name()) in DISK_FULL_CODES
 
 
 def restart(node, options):
@@ -37,7 +37,7 @@ def restart(node, options):
 
 
 @LONG
-def test_every_way_to_revoke_works_while_a_follower_is_low(tmp_path, request):
+def test_every_revocation_works_while_a_follower_is_low_on_disk(tmp_path, request):
     cluster = Cluster(tmp_path)
     request.addfinalizer(cluster.end)
     node, (low, _) = cluster.start().leader_and_others()
@@ -46,26 +46,26 @@ def test_every_way_to_revoke_works_while_a_follower_is_low(tmp_path, request):
     reading = iam.create_policy(PolicyName="reading", PolicyDocument=policy(READ))["Policy"]["Arn"]
     iam.create_group(GroupName="readers")
     iam.attach_group_policy(GroupName="readers", PolicyArn=reading)
-    # What each of them can do, and what ends that.
-    ways = {}
+    # Maps each kind of revocation to a call that uses the access, and a call that revokes it.
+    revocations = {}
 
-    def reader(way, revoke, *actions, secret="s"):
+    def add_reader(way, revoke, *actions, secret="s"):
         ann = user(node, *actions)
-        ways[way] = (lambda: outcome(ann.sm.get_secret_value, SecretId=secret), lambda: revoke(name_of(ann), ann.credentials["AccessKeyId"]))
+        revocations[way] = (lambda: outcome(ann.sm.get_secret_value, SecretId=secret), lambda: revoke(name_of(ann), ann.credentials["AccessKeyId"]))
         return ann
 
     def attach_new_deny(name, _):
         iam.attach_user_policy(UserName=name, PolicyArn=iam.create_policy(PolicyName="deny", PolicyDocument=policy(DENY))["Policy"]["Arn"])
 
     read = READ["Action"]
-    inactive = reader("key deactivated", lambda name, key: iam.update_access_key(UserName=name, AccessKeyId=key, Status="Inactive"), read)
-    reader("key deleted", lambda name, key: iam.delete_access_key(UserName=name, AccessKeyId=key), read)
-    reader("policy deleted", lambda name, _: iam.delete_user_policy(UserName=name, PolicyName="work"), read)
-    reader("deny added", lambda name, _: iam.put_user_policy(UserName=name, PolicyName="deny", PolicyDocument=policy(DENY)), read)
-    reader("deny attached", attach_new_deny, read)
-    ann = reader("policy detached", lambda name, _: iam.detach_user_policy(UserName=name, PolicyArn=reading))
+    inactive = add_reader("key deactivated", lambda name, key: iam.update_access_key(UserName=name, AccessKeyId=key, Status="Inactive"), read)
+    add_reader("key deleted", lambda name, key: iam.delete_access_key(UserName=name, AccessKeyId=key), read)
+    add_reader("policy deleted", lambda name, _: iam.delete_user_policy(UserName=name, PolicyName="work"), read)
+    add_reader("deny added", lambda name, _: iam.put_user_policy(UserName=name, PolicyName="deny", PolicyDocument=policy(DENY)), read)
+    add_reader("deny attached", attach_new_deny, read)
+    ann = add_reader("policy detached", lambda name, _: iam.detach_user_policy(UserName=name, PolicyArn=reading))
     iam.attach_user_policy(UserName=name_of(ann), PolicyArn=reading)
-    ann = reader("group left", lambda name, _: iam.remove_user_from_group(UserName=name, GroupName="readers"))
+    ann = add_reader("group left", lambda name, _: iam.remove_user_from_group(UserName=name, GroupName="readers"))
     iam.add_user_to_group(UserName=name_of(ann), GroupName="readers")
     for way, revoke, condition in (
         ("policy-deleted", lambda *_: sm.delete_resource_policy(SecretId="policy-deleted"), {}),
@@ -73,7 +73,7 @@ def test_every_way_to_revoke_works_while_a_follower_is_low(tmp_path, request):
         ("untagged", lambda *_: sm.untag_resource(SecretId="untagged", TagKeys=["open"]), {"Condition": {"Null": {"aws:ResourceTag/open": "false"}}}),
     ):
         sm.create_secret(Name=way, SecretString=new_value(), Tags=[{"Key": "open", "Value": "yes"}])
-        sm.put_resource_policy(SecretId=way, ResourcePolicy=policy(let(reader(way, revoke, secret=way).arn, read, **condition)))
+        sm.put_resource_policy(SecretId=way, ResourcePolicy=policy(let(add_reader(way, revoke, secret=way).arn, read, **condition)))
 
     bob, other = user(node), neighbour(node)
     disabled, replaced, granted = make_key(node, let(bob.arn, "kms:Encrypt")), make_key(node, let(bob.arn, "kms:Encrypt")), make_key(node)
@@ -90,7 +90,7 @@ def test_every_way_to_revoke_works_while_a_follower_is_low(tmp_path, request):
         done = conclave("account", "disable", other.arn.split(":")[4], "--data-dir", node.data)
         assert done.returncode == 0, done.stderr
 
-    ways |= {
+    revocations |= {
         "KMS key disabled": (encrypts(disabled), lambda: kms.disable_key(KeyId=disabled)),
         "key policy replaced": (encrypts(replaced), lambda: kms.put_key_policy(KeyId=replaced, Policy=key_policy())),
         "grant revoked": (encrypts(granted), lambda: kms.revoke_grant(KeyId=granted, GrantId=grant)),
@@ -103,15 +103,15 @@ def test_every_way_to_revoke_works_while_a_follower_is_low(tmp_path, request):
             lambda: functions.remove_permission(FunctionName=function, StatementId="bob")),
     }
 
-    restart(low, LOW)
+    restart(low, LOW_DISK_OPTIONS)
     wait_for(lambda: refuses_writes(node), 30, "the leader to hear of the low disk")
-    for way, (use, revoke) in ways.items():
+    for way, (use, revoke) in revocations.items():
         assert use() == "ok", way
         revoke()
         assert use() != "ok", way
     assert outcome(as_somebody(low, inactive.credentials).get_secret_value, SecretId="s") == "UnrecognizedClientException"
 
-    # What only grants, or takes room, still waits.
+    # Writes that only grant access or use up space are still refused.
     for call, members in (
         (iam.create_user, {"UserName": "new"}),
         (iam.create_access_key, {"UserName": name_of(bob)}),
@@ -123,20 +123,20 @@ def test_every_way_to_revoke_works_while_a_follower_is_low(tmp_path, request):
         (kms.create_grant, {"KeyId": granted, "GranteePrincipal": bob.arn, "Operations": ["Encrypt"]}),
         (sm.put_secret_value, {"SecretId": "s", "SecretString": new_value()}),
     ):
-        assert outcome(call, **members) in FULL, call
+        assert outcome(call, **members) in DISK_FULL_CODES, call
 
 
-def test_policy_changes_cannot_use_up_the_reserve_or_keep_a_key_alive(own_node):
+def test_policy_writes_cannot_exhaust_the_reserve_or_block_key_deactivation(own_node):
     node = own_node
     ann, other = user(node), neighbour(node)
     for client in (node.client(), other.sm):
         client.create_secret(Name="s")
-    restart(node, LOW)
+    restart(node, LOW_DISK_OPTIONS)
     padded = json.dumps({"Version": "2012-10-17", "Statement": [{**DENY, "Action": "secretsmanager:RotateSecret"}]}) + " " * 100_000
     iam = node.client(service="iam")
     outcomes = [
         outcome(iam.put_user_policy, UserName=name_of(ann), PolicyName="p", PolicyDocument=padded + " " * number) for number in range(30)]
-    # An account has 2 MiB.
+    # Each account may use 2 MiB of the reserve.
     assert outcomes == ["ok"] * 20 + ["ServiceUnavailable"] * 10
     assert node.log.read_text().count("used up their part of the reserve") == 1
     iam.update_access_key(UserName=name_of(ann), AccessKeyId=ann.credentials["AccessKeyId"], Status="Inactive")
@@ -145,7 +145,7 @@ def test_policy_changes_cannot_use_up_the_reserve_or_keep_a_key_alive(own_node):
 
 @LONG
 @pytest.mark.parametrize("low", [HOME, AWAY])
-def test_revocations_reach_another_region(tmp_path, request, low):
+def test_revocations_reach_another_region_while_a_disk_is_low(tmp_path, request, low):
     regions = Regions(tmp_path)
     request.addfinalizer(regions.end)
     home, away = regions.home, regions.away
@@ -162,10 +162,10 @@ def test_revocations_reach_another_region(tmp_path, request, low):
     wait_for(lambda: reads(ann) and reads(bob), ARRIVES_SECONDS, "both to read the replica")
     node = home if low == HOME else away
     assert node.stop() == 0
-    node.options[:0] = LOW
+    node.options[:0] = LOW_DISK_OPTIONS
     regions.start(node)
     if low == AWAY:
-        # A value that cannot be stored there holds up no revocation.
+        # A value that the replica region cannot store must not block the revocations that follow it.
         for secret in ("busy", "s"):
             home.client().put_secret_value(SecretId=secret, SecretString=new_value())
     home.client(service="iam").update_access_key(UserName=name_of(ann), AccessKeyId=ann.credentials["AccessKeyId"], Status="Inactive")
@@ -178,6 +178,6 @@ def test_revocations_reach_another_region(tmp_path, request, low):
 
         wait_for(lambda: "is low" in replica().get("StatusMessage", ""), ARRIVES_SECONDS, "the cause")
         assert node.stop() == 0
-        del node.options[:len(LOW)]
+        del node.options[:len(LOW_DISK_OPTIONS)]
         regions.start(node)
         wait_for(lambda: replica()["Status"] == "InSync", ARRIVES_SECONDS, "the value")

@@ -1,4 +1,4 @@
-"""Each emergency really happens, and the steps of its page, typed as they are printed, end it."""
+"""Causes each emergency in docs/run/emergencies.md, then resolves it by running the page's commands as printed."""
 from __future__ import annotations
 
 import json
@@ -23,7 +23,7 @@ pytestmark = pytest.mark.about("kernel", "seals", "backups", "audit", "replicas"
 PAGE = "docs/run/emergencies.md"
 
 
-def api(node: Machine, service: str = "secretsmanager", key: Any = None, region: str = "us-east-1", ca: Any = None) -> Any:
+def client_for(node: Machine, service: str = "secretsmanager", key: Any = None, region: str = "us-east-1", ca: Any = None) -> Any:
     key_id, secret = key or node.site.root_key
     return new_client(
         service, endpoint_url=f"https://{node.address}:8443", verify=str(ca or node.path("/var/lib/conclave/tls/ca.pem")), region_name=region,
@@ -31,8 +31,8 @@ def api(node: Machine, service: str = "secretsmanager", key: Any = None, region:
     )
 
 
-def read(client: Any) -> str:
-    """The value, or the code of the refusal."""
+def read_token(client: Any) -> str:
+    """Returns the value of the secret `shop/token`, or the error code if the read fails."""
     try:
         return client.get_secret_value(SecretId="shop/token")["SecretString"]
     except ClientError as error:
@@ -40,18 +40,18 @@ def read(client: Any) -> str:
 
 
 @dataclass
-class Production:
+class ProductionCluster:
     site: Site
     nodes: list[Machine]
     shares: str
 
 
 @pytest.fixture
-def make(tmp_path: Path) -> Iterator[Callable[..., Production]]:
-    """Sets up a cluster with shares, copies of its seal keys, and a secret."""
+def make_cluster(tmp_path: Path) -> Iterator[Callable[..., ProductionCluster]]:
+    """Returns a function that sets up a cluster with key shares, copies of its seal keys, and a secret."""
     sites: list[Site] = []
 
-    def make(count: int = 1, region: str = "us-east-1") -> Production:
+    def make_cluster(count: int = 1, region: str = "us-east-1") -> ProductionCluster:
         sites.append(site := Site(tmp_path / str(len(sites))))
         first = site.first_node(region)
         nodes = [first, *(site.add_node(number, first) for number in range(2, count + 1))]
@@ -59,22 +59,22 @@ def make(tmp_path: Path) -> Iterator[Callable[..., Production]]:
         first.run(copy_key)
         shares = re.findall(r"conclave-share\S+", first.run(add_shares))
         if region == "us-east-1":
-            api(first).create_secret(Name="shop/token", SecretString="kept")
-        return Production(site, nodes, "\n".join(shares[:3]))
+            client_for(first).create_secret(Name="shop/token", SecretString="kept")
+        return ProductionCluster(site, nodes, "\n".join(shares[:3]))
 
-    yield make
+    yield make_cluster
     for site in sites:
         site.end()
 
 
-def test_an_audit_file_is_damaged_and_then_a_majority_is_lost(make: Callable[..., Production]) -> None:
-    cluster = make(3)
+def test_recovery_from_a_damaged_audit_file_and_a_lost_majority(make_cluster: Callable[..., ProductionCluster]) -> None:
+    cluster = make_cluster(3)
     survivor, *lost = cluster.nodes
 
     verify, repair, verify_again, accept_loss = blocks(PAGE, "An audit file is damaged")
-    api(survivor).create_secret(Name="evidence", SecretString="x")
+    client_for(survivor).create_secret(Name="evidence", SecretString="x")
     survivor.wait_until_succeeds(verify)
-    wait_for(lambda: all(b"evidence" in trail_of(node) for node in lost), 30, "the other nodes to copy the record", every=0.1)
+    wait_for(lambda: all(b"evidence" in audit_copies_on(node) for node in lost), 30, "the other nodes to copy the record", every=0.1)
     (file,) = [file for file in survivor.path("/var/lib/conclave/audit").glob("*.records") if b"evidence" in file.read_bytes()]
     with file.open("r+b") as opened:
         opened.seek(file.read_bytes().index(b"evidence"))
@@ -90,21 +90,21 @@ def test_an_audit_file_is_damaged_and_then_a_majority_is_lost(make: Callable[...
         node.power_off()
     assert re.search(r"term.*index", survivor.run(inspect), flags=re.S | re.I)
     survivor.run(recover)
-    api(survivor.wait_until("ok")).create_secret(Name="afterwards", SecretString="x")
+    client_for(survivor.wait_until("ok")).create_secret(Name="afterwards", SecretString="x")
     for node in lost:
         node.run(wipe)
         assert not any(node.path("/var/lib/conclave").iterdir())
     new = [cluster.site.add_node(node.number, survivor) for node in lost]
-    assert read(api(new[1])) == "kept"
+    assert read_token(client_for(new[1])) == "kept"
     survivor.wait_until_succeeds(status)
 
 
-def trail_of(node: Machine) -> bytes:
+def audit_copies_on(node: Machine) -> bytes:
     return b"".join(file.read_bytes() for file in node.path("/var/lib/conclave").glob("audit-copies/**/*.records"))
 
 
-def test_all_nodes_are_lost(make: Callable[..., Production]) -> None:
-    cluster = make()
+def test_recovery_from_the_loss_of_all_nodes(make_cluster: Callable[..., ProductionCluster]) -> None:
+    cluster = make_cluster()
     cluster.nodes[0].run("conclave operator snapshot save /mnt/conclave/last --data-dir /var/lib/conclave --seal-key-file /etc/conclave/seal.key")
     cluster.nodes[0].power_off()
 
@@ -114,88 +114,88 @@ def test_all_nodes_are_lost(make: Callable[..., Production]) -> None:
     node.wait_until("sealed").run(open_node, typed=cluster.shares)
     node.run(resume)
     node.run("sudo systemctl restart conclave\n")
-    assert read(api(node.wait_until("ok"), ca=cluster.nodes[0].path("/var/lib/conclave/tls/ca.pem"))) == "kept"
+    assert read_token(client_for(node.wait_until("ok"), ca=cluster.nodes[0].path("/var/lib/conclave/tls/ca.pem"))) == "kept"
 
 
-def test_a_region_is_lost_and_failed_back_to(make: Callable[..., Production]) -> None:
-    (us,), (eu,) = make().nodes, make(region="eu-west-1").nodes
+def test_failover_from_a_lost_region_and_failback(make_cluster: Callable[..., ProductionCluster]) -> None:
+    (us,), (eu,) = make_cluster().nodes, make_cluster(region="eu-west-1").nodes
     eu.run("umask 077; conclave region token create --data-dir /var/lib/conclave >token")
     shutil.copy(eu.home / "token", us.home)
     us.run(f"conclave region add eu-west-1 --endpoint {eu.address}:8444 --token-file token --data-dir /var/lib/conclave")
     us.run("conclave region accounts share eu-west-1 --data-dir /var/lib/conclave")
     eu.run("conclave region accounts follow us-east-1 --data-dir /var/lib/conclave")
 
-    def both_read(value: str) -> None:
-        wait_for(lambda: read(api(us)) == read(in_eu) == value, 60, f"both regions to serve '{value}'", every=0.1)
+    def wait_until_both_serve(value: str) -> None:
+        wait_for(lambda: read_token(client_for(us)) == read_token(in_eu) == value, 60, f"both regions to serve '{value}'", every=0.1)
 
-    in_eu = api(eu, key=us.site.root_key, region="eu-west-1")
-    wait_for(lambda: read(in_eu) == "ResourceNotFoundException", 30, "the account to arrive", every=0.1)
-    api(us).replicate_secret_to_regions(SecretId="shop/token", AddReplicaRegions=[{"Region": "eu-west-1"}])
-    both_read("kept")
+    in_eu = client_for(eu, key=us.site.root_key, region="eu-west-1")
+    wait_for(lambda: read_token(in_eu) == "ResourceNotFoundException", 30, "the account to arrive", every=0.1)
+    client_for(us).replicate_secret_to_regions(SecretId="shop/token", AddReplicaRegions=[{"Region": "eu-west-1"}])
+    wait_until_both_serve("kept")
 
     us.power_off()
     (promote,) = blocks(PAGE, "A region is lost")
     eu.confirm(promote, "us-east-1")
     in_eu.put_secret_value(SecretId="shop/token", SecretString="during the outage")
 
-    def told_to_rejoin(node: Machine, command: str) -> None:
+    def wait_for_rejoin_plan(node: Machine, command: str) -> None:
         wait_for(lambda: "shop/token" in node.attempt(command).stdout, 60, "the region to hear of the promotion", every=0.25)
 
     rejoin, lag, take_back, follow = blocks(PAGE, "Fail back to the first region")
     us.run("sudo systemctl start conclave\n")
-    told_to_rejoin(us.wait_until("ok"), rejoin)
+    wait_for_rejoin_plan(us.wait_until("ok"), rejoin)
     us.confirm(rejoin, "eu-west-1")
-    both_read("during the outage")
+    wait_until_both_serve("during the outage")
     wait_for(lambda: re.search(r"^us-east-1 +\w+ +0 ", eu.run(lag), flags=re.M), 30, "nothing to wait", every=0.25)
     us.confirm(take_back, "eu-west-1")
-    told_to_rejoin(eu, follow)
+    wait_for_rejoin_plan(eu, follow)
     eu.confirm(follow, "us-east-1")
-    api(us).put_secret_value(SecretId="shop/token", SecretString="at home again")
-    both_read("at home again")
+    client_for(us).put_secret_value(SecretId="shop/token", SecretString="at home again")
+    wait_until_both_serve("at home again")
 
 
-def test_an_attack_with_a_stolen_access_key(make: Callable[..., Production]) -> None:
-    cluster = make()
-    (node,), iam = cluster.nodes, api(cluster.nodes[0], "iam")
+def test_recovery_from_an_attack_with_a_stolen_access_key(make_cluster: Callable[..., ProductionCluster]) -> None:
+    cluster = make_cluster()
+    (node,), iam = cluster.nodes, client_for(cluster.nodes[0], "iam")
     client = cluster.site.client(node)
     account = iam.create_user(UserName="shop")["User"]["Arn"].split(":")[4]
     iam.attach_user_policy(UserName="shop", PolicyArn="arn:aws:iam::aws:policy/SecretsManagerReadWrite")
     stolen = iam.create_access_key(UserName="shop")["AccessKey"]
-    thief = api(node, key=(stolen["AccessKeyId"], stolen["SecretAccessKey"]))
+    thief = client_for(node, key=(stolen["AccessKeyId"], stolen["SecretAccessKey"]))
     create_key, settings, start = blocks(PRODUCTION, "4. Start a runner")
     client.run(create_key)
     client.append("/etc/conclave-runner/runner.env", settings)
     client.run(start)
     client.run(blocks(PRODUCTION, "7. Add the first application")[2])
-    wait_for(lambda: read(api(node)) != "kept", 60, "the first rotation", every=0.1)
-    leaked = read(thief)
-    assert leaked == read(api(node))
+    wait_for(lambda: read_token(client_for(node)) != "kept", 60, "the first rotation", every=0.1)
+    leaked = read_token(thief)
+    assert leaked == read_token(client_for(node))
 
     close, open_node, search = blocks(PAGE, "An attack is under way")
     node.run(close)
     node.wait_until("closed")
     with pytest.raises((ConnectionError, HTTPClientError)):
-        read(thief)
+        read_token(thief)
     node.run(open_node)
     assert "user/shop" in node.wait_until("ok").run(search)
 
     deactivate, replace_root_key, new_key, search, rotate = blocks(PAGE, "An access key is stolen")
     client.run(deactivate, USER="shop", KEY_ID=stolen["AccessKeyId"])
-    assert read(thief) == "UnrecognizedClientException"
+    assert read_token(thief) == "UnrecognizedClientException"
     new = json.loads(client.run(new_key, USER="shop"))["AccessKey"]
     assert "shop/token" in node.run(search, USER="shop")
     client.run(rotate, SECRET_NAME="shop/token")
-    application = api(node, key=(new["AccessKeyId"], new["SecretAccessKey"]))
-    wait_for(lambda: read(application) != leaked, 60, "the rotation", every=0.1)
+    application = client_for(node, key=(new["AccessKeyId"], new["SecretAccessKey"]))
+    wait_for(lambda: read_token(application) != leaked, 60, "the rotation", every=0.1)
 
     printed = node.run(replace_root_key, ACCOUNT=account, KEY_ID=cluster.site.root_key[0])
-    assert read(api(node)) == "UnrecognizedClientException"
-    assert read(api(node, key=re.search(r"access_key_id +(\S+).*secret_access_key +(\S+)", printed, flags=re.S).groups())) == read(application)
+    assert read_token(client_for(node)) == "UnrecognizedClientException"
+    assert read_token(client_for(node, key=re.search(r"access_key_id +(\S+).*secret_access_key +(\S+)", printed, flags=re.S).groups())) == read_token(application)
     assert "CreateUser" in node.run(search, USER="root")
 
 
-def test_a_seal_key_is_stolen(make: Callable[..., Production]) -> None:
-    (node,) = make().nodes
+def test_recovery_from_a_stolen_seal_key(make_cluster: Callable[..., ProductionCluster]) -> None:
+    (node,) = make_cluster().nodes
     old_ca = shutil.copy(node.path("/var/lib/conclave/tls/ca.pem"), node.home / "old-ca.pem")
     for step in blocks(PAGE, "A seal key is stolen"):
         node.run(step)
@@ -204,13 +204,13 @@ def test_a_seal_key_is_stolen(make: Callable[..., Production]) -> None:
     node.run(inspect + "/etc/conclave/seal.key")
     assert node.attempt(inspect + "seal.key.copy").returncode != 0
     node.run("sudo systemctl restart conclave\n")
-    assert read(api(node.wait_until("ok"), ca=node.home / "conclave-ca.pem")) == "kept"
+    assert read_token(client_for(node.wait_until("ok"), ca=node.home / "conclave-ca.pem")) == "kept"
     with pytest.raises(SSLError):
-        read(api(node, ca=old_ca))
+        read_token(client_for(node, ca=old_ca))
 
 
-def test_a_seal_is_lost(make: Callable[..., Production]) -> None:
-    cluster = make()
+def test_recovery_from_a_lost_seal(make_cluster: Callable[..., ProductionCluster]) -> None:
+    cluster = make_cluster()
     (node,) = cluster.nodes
     put_back, start_sealed, enter_shares, replace, check = blocks(PAGE, "A seal is lost")
 
@@ -220,7 +220,7 @@ def test_a_seal_is_lost(make: Callable[..., Production]) -> None:
 
     lose_seal()
     node.run(put_back)
-    assert read(api(node.wait_until("ok"))) == "kept"
+    assert read_token(client_for(node.wait_until("ok"))) == "kept"
 
     lose_seal()
     node.run(start_sealed)
@@ -230,4 +230,4 @@ def test_a_seal_is_lost(make: Callable[..., Production]) -> None:
     node.wait_until("ok").run(replace)
     node.run(check)
     node.run("sudo systemctl restart conclave\n")
-    assert read(api(node.wait_until("ok"))) == "kept"
+    assert read_token(client_for(node.wait_until("ok"))) == "kept"

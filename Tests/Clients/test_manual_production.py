@@ -1,4 +1,4 @@
-"""The path to production, typed from its page."""
+"""Runs the commands of the production guide as printed."""
 from __future__ import annotations
 
 import json
@@ -17,7 +17,7 @@ from support.waiting import wait_for
 pytestmark = pytest.mark.about("kernel", "seals", "backups", "audit", "runner")
 
 
-def test_the_page_leads_to_a_cluster_that_needs_no_attention(tmp_path: Path, request: pytest.FixtureRequest) -> None:
+def test_production_guide_yields_a_healthy_cluster(tmp_path: Path, request: pytest.FixtureRequest) -> None:
     site = Site(tmp_path)
     request.addfinalizer(site.end)
     first = site.first_node()

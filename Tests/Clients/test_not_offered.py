@@ -1,4 +1,6 @@
-"""Requests that name no operation of Conclave's: other operations and services of AWS, other spellings of the path, and browsers."""
+"""Requests that match no Conclave operation: unsupported AWS operations and services, unusual paths, and browser
+requests.
+"""
 from __future__ import annotations
 
 import json
@@ -38,29 +40,29 @@ FUNCTION = {"FunctionName": "f"}
     ("s3", "list_buckets", {}, "NotImplemented", "the service 's3'"),
     ("s3", "get_object", {"Bucket": "b", "Key": "k"}, "NotImplemented", "the service 's3'"),
 ])
-def test_what_is_not_offered_says_so_in_the_format_of_its_service(node, service, method, members, code, words):
+def test_unsupported_call_gets_an_error_in_its_service_protocol(node, service, method, members, code, words):
     with refusal(code, containing=[f"Conclave does not offer {words}."]):
         getattr(node.client(service=service), method)(**members)
 
 
-def test_cloudwatch_is_answered_in_whichever_protocol_the_sdk_speaks(node):
+def test_cloudwatch_error_uses_the_protocol_of_the_sdk(node):
     with pytest.raises(ClientError, match="Conclave does not offer the service 'monitoring'"):
         node.client(service="cloudwatch").list_dashboards()
 
 
-def test_the_text_has_both_spellings_and_repeats_only_names(node):
+def test_error_has_both_message_keys_and_echoes_only_valid_names(node):
     answer = node.call(None, {}, by=with_options(node.signer, service="ssm"), signed=[("X-Amz-Target", "AmazonSSM.<b>")])
     assert answer.json == {"__type": UNKNOWN, **dict.fromkeys(["Message", "message"], "Conclave does not offer this operation of the service 'ssm'.")}
 
 
 @pytest.mark.parametrize("path", ["//", "///", "/./", "/a/.."])
-def test_a_path_is_normalized_as_for_its_signature(node, path):
+def test_path_is_normalized_as_in_signing(node, path):
     form, kind = b"Action=GetCallerIdentity&Version=2011-06-15", "application/x-www-form-urlencoded"
     for request in (node.sign(None, form, by=with_options(node.signer, service="sts"), content_type=kind), node.sign("ListSecrets", {})):
         assert node.send(request.render().replace(b"POST / ", f"POST {path} ".encode(), 1)).status == 200
 
 
-def test_lambda_takes_repeated_slashes_but_no_dot_segments(node):
+def test_lambda_accepts_repeated_slashes_but_not_dot_segments(node):
     signer = with_options(node.signer, service="lambda")
 
     def status(signed: str, sent: str) -> int:
@@ -71,7 +73,7 @@ def test_lambda_takes_repeated_slashes_but_no_dot_segments(node):
 
 
 @pytest.mark.about("console")
-def test_a_browser_is_led_to_the_console(node):
+def test_browser_is_redirected_to_the_console(node):
     answer = node.send(f"GET / HTTP/1.1\r\nHost: {node.host}\r\nAccept: text/html,application/xhtml+xml,*/*;q=0.8\r\n\r\n".encode())
     assert (answer.status, answer.headers["location"]) == (302, "/console")
     assert node.send(f"GET /console HTTP/1.1\r\nHost: {node.host}\r\n\r\n".encode()).status == 200
@@ -79,7 +81,7 @@ def test_a_browser_is_led_to_the_console(node):
 
 @pytest.mark.real
 @pytest.mark.timeout(300)
-def test_vault_lets_a_user_log_in_by_our_sts(node, tmp_path):
+def test_vault_aws_auth_works_with_conclave_sts(node, tmp_path):
     vault, (port, _), somebody = conda("vault=2") / "bin" / "vault", free_ports(2), user(node, "sts:GetCallerIdentity")
     environment = plain_environment(
         HOME=str(tmp_path), VAULT_ADDR=f"http://127.0.0.1:{port}", VAULT_TOKEN="root", SSL_CERT_FILE=node.ca_file, NO_PROXY="127.0.0.1",

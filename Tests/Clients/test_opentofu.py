@@ -1,4 +1,4 @@
-"""OpenTofu with AWS's provider, on stacks that were written for AWS."""
+"""Runs OpenTofu with the AWS provider on stacks that were written for AWS."""
 from __future__ import annotations
 
 import json
@@ -6,12 +6,12 @@ import re
 from pathlib import Path
 
 import pytest
+from test_terraform_creates_and_destroys_a_key import terraform_for
 
 from support.functions import zipped
 from support.node import new_value
 from support.parameters import every, get, new_path, tags
 from support.programs import conda
-from test_terraform import terraform_for
 
 pytestmark = [pytest.mark.about("iam", "secretsmanager"), pytest.mark.real, pytest.mark.timeout(900)]
 
@@ -21,7 +21,7 @@ def opentofu() -> Path:
     return conda("opentofu=1.11", "terraform-provider-aws=6")
 
 
-def test_a_usual_stack_applies_and_the_second_plan_is_empty(node, opentofu, tmp_path, name):
+def test_typical_stack_applies_and_the_next_plan_is_empty(node, opentofu, tmp_path, name):
     name = name.replace("/", "-")
     tofu = terraform_for(node, "stack.tf", tmp_path, opentofu)
     (tmp_path / "work" / "code.zip").write_bytes(zipped({"rotate.py": "def handler(event, context): pass\n"}))
@@ -54,7 +54,7 @@ def test_parameters_apply_and_import_and_the_second_plan_is_empty(node, opentofu
     assert every(ssm, "get_parameters_by_path", Path=path, Recursive=True) == []
 
 
-def test_each_resource_that_is_not_offered_says_so(node, opentofu, tmp_path):
+def test_each_unsupported_resource_gets_a_clear_error(node, opentofu, tmp_path):
     tofu = terraform_for(node, "not_offered.tf", tmp_path, opentofu)
     tofu("init")
     errors = [" ".join(error.split()) for error in tofu("apply", "-auto-approve", status=1).split("Error: ", 1)[1].split("\nError: ")]

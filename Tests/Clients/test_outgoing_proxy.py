@@ -1,6 +1,7 @@
-"""HTTPS_PROXY and NO_PROXY, with a real tinyproxy, in a network of the test's own.
+"""HTTPS_PROXY and NO_PROXY, tested with a real tinyproxy in a private network.
 
-Only the proxy knows the name OUTSIDE, so nothing reaches it directly. Everybody knows INSIDE."""
+Only the proxy can resolve the host OUTSIDE, so no direct connection reaches it. Every process can resolve INSIDE.
+"""
 from __future__ import annotations
 
 import base64
@@ -20,14 +21,14 @@ import pytest
 
 from support import runner
 from support.audit import AUDITED, receiving
-from support.company import ADDRESS, Tinyproxy, certify, free_port, key_of, own_network, tinyproxy
+from support.company import ADDRESS, Tinyproxy, certify, free_port, isolated_network, key_of, tinyproxy
 from support.debian import unpacked
 from support.hosts import can_change_hosts, with_hosts
 from support.marks import LONG
 from support.node import Node, executable, new_value
 from support.operator import conclave, refusal
 from support.relay import relay
-from support.seals import operator, said
+from support.seals import operator, stdout_of
 from support.vault import Import, serving
 from support.waiting import wait_for
 
@@ -37,7 +38,7 @@ OUTSIDE, INSIDE, LOCAL = "service.outside.test", "secrets.corp.test", "local.cor
 PASSWORD = "pr0xyPassw0rd"
 
 
-class Company:
+class CorporateNetwork:
     def __init__(self, folder: Path, program: Path, stack: ExitStack) -> None:
         self.folder, self._program, self.stack = folder, program, stack
         self.root = certify(folder, "root")
@@ -48,7 +49,7 @@ class Company:
         return self.stack.enter_context(tinyproxy([*with_hosts(self.folder / "proxy-hosts"), self._program], self.folder, *settings))
 
     def expose(self, port: int) -> int:
-        """The port of ADDRESS that leads to a server on loopback."""
+        """Relays a new port on ADDRESS to a loopback port, and returns the new port."""
         return self.stack.enter_context(relay(port, host=ADDRESS))
 
     def issue(self) -> tuple[Path, Path]:
@@ -69,7 +70,7 @@ class Company:
 
 
 @pytest.fixture
-def company(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Company]:
+def company(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[CorporateNetwork]:
     if not can_change_hosts():
         pytest.skip("names for one process need root")
     program = unpacked("tinyproxy-bin") / "usr/bin/tinyproxy"
@@ -82,14 +83,14 @@ def company(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Company
     monkeypatch.setenv("CONCLAVE_BINARY", str(wrapper))
     for name in ("no_proxy", "NO_PROXY"):
         monkeypatch.delenv(name, raising=False)
-    with own_network(), ExitStack() as stack:
-        yield Company(tmp_path, program, stack)
+    with isolated_network(), ExitStack() as stack:
+        yield CorporateNetwork(tmp_path, program, stack)
 
 
-class Cluster:
-    """A node that is also reached as OUTSIDE, INSIDE and ADDRESS."""
+class ExposedNode:
+    """A node that is also reachable as OUTSIDE, INSIDE and ADDRESS."""
 
-    def __init__(self, company: Company, node: Node) -> None:
+    def __init__(self, company: CorporateNetwork, node: Node) -> None:
         self.node, self.port = node, company.expose(node.port)
 
     def environment(self, host: str, **more: str) -> dict[str, str]:
@@ -100,19 +101,19 @@ class Cluster:
 
 
 @pytest.fixture
-def cluster(company: Company, make_node: Callable[..., Node]) -> Cluster:
-    return Cluster(company, make_node(options=["--tls-names", f"{OUTSIDE},{INSIDE},{ADDRESS}"]).start())
+def cluster(company: CorporateNetwork, make_node: Callable[..., Node]) -> ExposedNode:
+    return ExposedNode(company, make_node(options=["--tls-names", f"{OUTSIDE},{INSIDE},{ADDRESS}"]).start())
 
 
-def works(done: subprocess.CompletedProcess) -> bool:
+def succeeds_silently(done: subprocess.CompletedProcess) -> bool:
     assert (done.returncode, done.stderr) == (0, "")
     return True
 
 
-def test_no_proxy_chooses_the_way(company: Company, cluster: Cluster) -> None:
+def test_no_proxy_decides_between_proxied_and_direct_connections(company: CorporateNetwork, cluster: ExposedNode) -> None:
     def is_proxied(host: str, **variables: str) -> bool:
         before = len(company.proxy.asked)
-        return works(cluster.ask(host, **{"HTTPS_PROXY": company.proxy.url, **variables})) and len(company.proxy.asked) > before
+        return succeeds_silently(cluster.ask(host, **{"HTTPS_PROXY": company.proxy.url, **variables})) and len(company.proxy.asked) > before
 
     direct = {
         INSIDE: ["*", INSIDE, "corp.test", ".corp.test", "*.corp.test", "a.test, CORP.Test.", "a.test corp.test", f"*.corp.test:{cluster.port}"],
@@ -126,15 +127,15 @@ def test_no_proxy_chooses_the_way(company: Company, cluster: Cluster) -> None:
         assert not is_proxied(host, AWS_ENDPOINT_URL=f"https://{host}:{cluster.node.port}")
 
 
-def test_credentials_go_to_the_proxy_and_into_no_message(company: Company, cluster: Cluster) -> None:
+def test_proxy_credentials_are_sent_but_never_printed(company: CorporateNetwork, cluster: ExposedNode) -> None:
     proxy = company.start_proxy(f"BasicAuth user {PASSWORD}")
     for login in (f"user:{PASSWORD}", f"%75ser:{PASSWORD[:-1]}%64"):
-        assert works(cluster.ask(OUTSIDE, HTTPS_PROXY=f"http://{login}@127.0.0.1:{proxy.port}"))
-    heads: list[bytes] = []
+        assert succeeds_silently(cluster.ask(OUTSIDE, HTTPS_PROXY=f"http://{login}@127.0.0.1:{proxy.port}"))
+    request_heads: list[bytes] = []
 
     def echo(connection: socket.socket) -> None:
-        heads.append(connection.recv(4096))
-        connection.sendall(b"HTTP/1.1 403 " + heads[-1])
+        request_heads.append(connection.recv(4096))
+        connection.sendall(b"HTTP/1.1 403 " + request_heads[-1])
 
     for url, reason in {
         proxy.url: "it wants a user and a password",
@@ -143,40 +144,40 @@ def test_credentials_go_to_the_proxy_and_into_no_message(company: Company, clust
         f"socks5://user:{PASSWORD}@127.0.0.1:{proxy.port}": "SOCKS is not supported",
         f"http://user:{PASSWORD}": "is not an address like",
     }.items():
-        told = refusal(cluster.ask(OUTSIDE, HTTPS_PROXY=url))
-        assert reason in told and "nor directly" in told and PASSWORD not in told and "Basic" not in told, told
-    assert base64.b64encode(f"user:{PASSWORD}@/#%".encode()) in heads[0]
+        error = refusal(cluster.ask(OUTSIDE, HTTPS_PROXY=url))
+        assert reason in error and "nor directly" in error and PASSWORD not in error and "Basic" not in error, error
+    assert base64.b64encode(f"user:{PASSWORD}@/#%".encode()) in request_heads[0]
 
 
-def test_a_proxy_with_tls(company: Company, cluster: Cluster) -> None:
+def test_https_proxy_needs_a_trusted_certificate(company: CorporateNetwork, cluster: ExposedNode) -> None:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(*company.issue())
 
-    def terminate(connection: socket.socket) -> None:
+    def terminate_tls(connection: socket.socket) -> None:
         with context.wrap_socket(connection, server_side=True) as outer, socket.create_connection(("127.0.0.1", company.proxy.port)) as inner:
             other = {outer: inner, inner: outer}
             while data := (source := select.select(list(other), [], [])[0][0]).recv(65536):
                 other[source].sendall(data)
 
-    url = f"https://127.0.0.1:{company.listen(terminate)}"
+    url = f"https://127.0.0.1:{company.listen(terminate_tls)}"
     assert "the proxy's own certificate is not trusted" in refusal(cluster.ask(OUTSIDE, HTTPS_PROXY=url))
-    assert works(cluster.ask(OUTSIDE, HTTPS_PROXY=url, SSL_CERT_FILE=str(company.root)))
+    assert succeeds_silently(cluster.ask(OUTSIDE, HTTPS_PROXY=url, SSL_CERT_FILE=str(company.root)))
 
 
-def test_a_cluster_that_the_proxy_does_not_reach_is_dialled_directly(company: Company, cluster: Cluster) -> None:
+def test_falls_back_to_a_direct_connection_if_the_proxy_fails(company: CorporateNetwork, cluster: ExposedNode) -> None:
     strict = company.start_proxy("ConnectPort 443")
-    inspected = company.listen(lambda connection: inspect(connection, company))
+    intercepting_port = company.listen(lambda connection: intercept_tls(connection, company))
     for url, reason in {
         strict.url: "status 403", f"http://127.0.0.1:{free_port()}": "Connection refused", "socks5://127.0.0.1": "SOCKS",
         f"http://127.0.0.1:{company.listen(lambda connection: connection.recv(4096))}": "closed the connection",
         f"http://127.0.0.1:{company.listen(lambda connection: connection.sendall(b'SSH-2.0') or connection.recv(4096))}": "not answer in HTTP",
-        f"http://127.0.0.1:{inspected}": "is not trusted",
+        f"http://127.0.0.1:{intercepting_port}": "is not trusted",
     }.items():
         done = cluster.ask(INSIDE, HTTPS_PROXY=url)
         warning = json.loads(done.stderr)
         assert done.returncode == 0 and "NO_PROXY" in warning["message"] and reason in warning["error"], warning
 
-    # A runner has many connections, and asks the proxy once.
+    # A runner opens many connections, but tries the failing proxy only once.
     before = len(strict.asked)
     with runner.running(cluster.node, company.folder, "--endpoint-url", f"https://{INSIDE}:{cluster.port}", HTTPS_PROXY=strict.url) as running:
         account = runner.Account(cluster.node)
@@ -186,14 +187,14 @@ def test_a_cluster_that_the_proxy_does_not_reach_is_dialled_directly(company: Co
 
 
 @pytest.mark.real
-def test_a_proxy_that_hangs_is_given_up(company: Company, cluster: Cluster) -> None:
+def test_hanging_proxy_times_out(company: CorporateNetwork, cluster: ExposedNode) -> None:
     port = company.listen(lambda connection: [connection.recv(4096) for _ in range(2)])
     done = cluster.ask(INSIDE, HTTPS_PROXY=f"http://127.0.0.1:{port}")
     assert done.returncode == 0 and "took too long" in done.stderr
 
 
-def inspect(connection: socket.socket, company: Company) -> None:
-    """A proxy that answers with a certificate of its own; its head comes in pieces."""
+def intercept_tls(connection: socket.socket, company: CorporateNetwork) -> None:
+    """Acts as a TLS-intercepting proxy: answers CONNECT in several pieces, then presents its own certificate."""
     connection.recv(4096)
     for piece in (b"HTTP/1", b".0 200 OK\r\nVia: x\r\n\r", b"\n"):
         connection.sendall(piece)
@@ -202,7 +203,7 @@ def inspect(connection: socket.socket, company: Company) -> None:
     context.wrap_socket(connection, server_side=True).close()
 
 
-def test_import_and_the_agent_go_through_the_proxy(company: Company, cluster: Cluster) -> None:
+def test_import_and_the_agent_go_through_the_proxy(company: CorporateNetwork, cluster: ExposedNode) -> None:
     value, file = {"password": new_value()}, company.folder / "placed"
     with serving(company.certificate, ADDRESS) as vault:
         vault.secrets = {"db": [value]}
@@ -219,7 +220,7 @@ def test_import_and_the_agent_go_through_the_proxy(company: Company, cluster: Cl
     file.unlink()
 
 
-def test_a_seal_and_the_sink_go_through_the_proxy_and_syslog_does_not(company: Company, cluster: Cluster, make_node) -> None:
+def test_kms_seal_and_audit_sink_use_the_proxy_but_syslog_does_not(company: CorporateNetwork, cluster: ExposedNode, make_node) -> None:
     kms, credentials, header = cluster.node, company.folder / "credentials", company.folder / "header"
     credentials.touch(0o600)
     credentials.write_text(f"[default]\naws_access_key_id = {kms.access_key_id}\naws_secret_access_key = {kms.secret_access_key}\n")
@@ -233,16 +234,16 @@ def test_a_seal_and_the_sink_go_through_the_proxy_and_syslog_does_not(company: C
         node.start(environment={"HTTPS_PROXY": company.proxy.url})
         wait_for(lambda: receiver.posted and receiver.logged, 30, "the records")
         key = kms.client(service="kms").create_key()["KeyMetadata"]["KeyId"]
-        said(conclave(
+        stdout_of(conclave(
             "operator", "seal", "add", "kms", "--data-dir", node.data, "--endpoint-url", f"https://{OUTSIDE}:{cluster.port}", "--region", kms.region,
             "--key-id", key, "--ca-bundle", kms.ca_file, "--credentials-file", credentials, HTTPS_PROXY=company.proxy.url))
-        said(operator(node, "seal", "remove", "file"))
+        stdout_of(operator(node, "seal", "remove", "file"))
         node.stop()
         node.start(environment={"HTTPS_PROXY": company.proxy.url}).stop()
     assert set(company.proxy.asked) == {f"{OUTSIDE}:{sink}", f"{OUTSIDE}:{cluster.port}"}
 
 
-def test_the_proxy_gets_only_addresses_that_a_url_function_may_call(company: Company, cluster: Cluster) -> None:
+def test_url_function_sends_only_allowed_addresses_to_the_proxy(company: CorporateNetwork, cluster: ExposedNode) -> None:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(*company.issue())
 

@@ -1,4 +1,6 @@
-"""`--tls-certificate-file` and `--tls-key-file`: a certificate of the operator's own, as certbot, Kubernetes and Windows leave it."""
+"""`--tls-certificate-file` and `--tls-key-file`: operator-supplied certificates, as certbot, Kubernetes and Windows
+write them.
+"""
 from __future__ import annotations
 
 import os
@@ -32,8 +34,8 @@ def options(certificate, key) -> list:
     return ["--tls-certificate-file", str(certificate), "--tls-key-file", str(key)]
 
 
-def subject(node: Node, authority: Authority, **versions) -> str:
-    """Whom a client meets that trusts this authority."""
+def served_subject(node: Node, authority: Authority, **versions) -> str:
+    """Connects as a client that trusts this CA, and returns the subject name of the node's certificate."""
     context = ssl.create_default_context(cafile=str(authority.file))
     for name, version in versions.items():
         setattr(context, name, version)
@@ -42,8 +44,8 @@ def subject(node: Node, authority: Authority, **versions) -> str:
         return connection.socket.getpeercert()["subject"][0][0][1]
 
 
-def start(node: Node, certificate, key) -> Node:
-    """Ready when the address file is there: the client of the tests trusts the node's own authority only."""
+def start_with_certificate(node: Node, certificate, key) -> Node:
+    """Starts the node and waits for its address file, since the usual test client trusts only the node's own CA."""
     node.start(wait=False, options=options(certificate, key))
 
     def address() -> str:
@@ -65,19 +67,21 @@ def start(node: Node, certificate, key) -> Node:
     ],
     ids=["RSA", "RSA-PSS", "RSA-PSS with SHA-384", "P-521", "Ed25519"],
 )
-def test_every_kind_of_key_that_starts_serves(make_node, authority, key, version):
-    node = start(make_node(), *authority.issue("kind", key))
-    assert subject(node, authority, minimum_version=version, maximum_version=version) == "kind"
+def test_every_accepted_key_type_serves_tls(make_node, authority, key, version):
+    node = start_with_certificate(make_node(), *authority.issue("kind", key))
+    assert served_subject(node, authority, minimum_version=version, maximum_version=version) == "kind"
 
 
-def test_a_key_that_no_client_could_use_is_refused_at_the_start(make_node, authority):
+def test_key_that_no_client_supports_is_refused_at_startup(make_node, authority):
     certificate, key = authority.issue("odd", ("ec", "-pkeyopt", "ec_paramgen_curve:secp256k1"))
-    said = refusal(conclave("serve", "--data-dir", make_node().data, "--listen", "127.0.0.1:0", *options(certificate, key)))
-    assert str(certificate) in said and "no client" in said
+    error = refusal(conclave("serve", "--data-dir", make_node().data, "--listen", "127.0.0.1:0", *options(certificate, key)))
+    assert str(certificate) in error and "no client" in error
 
 
-def test_links_are_followed_and_a_renewal_behind_them_is_seen(make_node, authority, tmp_path):
-    """As Kubernetes mounts a Secret: tls.key -> ..data/tls.key, ..data -> ..2026, and a new folder takes the place of the old one."""
+def test_symlinks_are_followed_and_a_renewed_target_is_reloaded(make_node, authority, tmp_path):
+    """Mimics a Kubernetes Secret mount: tls.key -> ..data/tls.key and ..data -> ..2026. A renewal points ..data at a
+    new directory.
+    """
     for version in ("1", "2"):
         certificate, key = authority.issue(f"version {version}")
         (tmp_path / f"..{version}").mkdir()
@@ -86,15 +90,15 @@ def test_links_are_followed_and_a_renewal_behind_them_is_seen(make_node, authori
     (tmp_path / "..data").symlink_to("..1")
     for name in ("tls.crt", "tls.key"):
         (tmp_path / name).symlink_to(f"..data/{name}")
-    node = start(make_node(), tmp_path / "tls.crt", tmp_path / "tls.key")
-    assert subject(node, authority) == "version 1"
+    node = start_with_certificate(make_node(), tmp_path / "tls.crt", tmp_path / "tls.key")
+    assert served_subject(node, authority) == "version 1"
     (tmp_path / "..data_tmp").symlink_to("..2")
     os.rename(tmp_path / "..data_tmp", tmp_path / "..data")
     node.process.send_signal(signal.SIGHUP)
-    wait_for(lambda: subject(node, authority) == "version 2", 20, "the new certificate")
+    wait_for(lambda: served_subject(node, authority) == "version 2", 20, "the new certificate")
 
 
-def as_saved_by(encoding: str, mark: bytes):
+def reencoder(encoding: str, mark: bytes):
     def change(path):
         path.write_bytes(mark + path.read_text().replace("\n", "\r\n").encode(encoding))
 
@@ -103,75 +107,77 @@ def as_saved_by(encoding: str, mark: bytes):
 
 @LONG
 @pytest.mark.parametrize(
-    "change", [as_saved_by("utf-8-sig", b""), as_saved_by("utf-16", b""), as_saved_by("latin-1", b"M\xfcller\r\n")],
+    "change", [reencoder("utf-8-sig", b""), reencoder("utf-16", b""), reencoder("latin-1", b"M\xfcller\r\n")],
     ids=["byte order mark", "UTF-16", "a name in Latin-1"],
 )
-def test_files_that_were_saved_on_windows(make_node, authority, change):
+def test_files_saved_on_windows_are_accepted(make_node, authority, change):
     certificate, key = authority.issue("windows")
     change(certificate)
     change(key)
-    assert subject(start(make_node(), certificate, key), authority) == "windows"
+    assert served_subject(start_with_certificate(make_node(), certificate, key), authority) == "windows"
 
 
-# ---------------------------------------------------------------- what is wrong is named, and before a node joins anything
+# ---------------------------------------------------------------- bad files are reported before the node joins a cluster
 
 
-def locked(certificate, key, authority, *form):
+# Each of these functions makes the files unusable in one way, and returns the parts that the error message must
+# contain.
+def encrypted_key(certificate, key, authority, *form):
     openssl("pkey", "-in", key, "-aes256", "-passout", f"pass:{PASSPHRASE}", *form, "-out", f"{key}.locked")
     os.replace(f"{key}.locked", key)
     return [key, "passphrase"]
 
 
-def locked_in_the_old_form(certificate, key, authority):
-    return locked(certificate, key, authority, "-traditional")
+def encrypted_key_in_traditional_format(certificate, key, authority):
+    return encrypted_key(certificate, key, authority, "-traditional")
 
 
-def in_the_wrong_order(certificate, key, authority):
+def chain_in_wrong_order(certificate, key, authority):
     certificate.write_text(authority.file.read_text() + certificate.read_text())
     return [certificate, "must be the first"]
 
 
-def of_another(certificate, key, authority):
+def mismatched_key(certificate, key, authority):
     authority.issue("another")[1].replace(key)
     return [certificate, key, "another certificate"]
 
 
-def without_a_certificate(certificate, key, authority):
+def missing_certificate(certificate, key, authority):
     certificate.write_bytes(key.read_bytes())
     return [certificate, "no certificate"]
 
 
-def the_wrong_way_round(certificate, key, authority):
+def swapped_files(certificate, key, authority):
     text = certificate.read_bytes()
     certificate.write_bytes(key.read_bytes())
     key.write_bytes(text)
-    key.chmod(0o644)  # as certificates are
+    key.chmod(0o644)  # the usual mode of a certificate file
     return [certificate, "the wrong way round"]
 
 
-def without_a_key(certificate, key, authority):
+def missing_key(certificate, key, authority):
     key.write_bytes(certificate.read_bytes())
     return [key, "no private key"]
 
 
-def open_to_all(certificate, key, authority):
+def world_readable_key(certificate, key, authority):
     key.chmod(0o644)
     return [key, "chmod 600"]
 
 
-HARMS = [
-    locked, locked_in_the_old_form, in_the_wrong_order, of_another, without_a_certificate, the_wrong_way_round, without_a_key, open_to_all,
+DEFECTS = [
+    encrypted_key, encrypted_key_in_traditional_format, chain_in_wrong_order, mismatched_key, missing_certificate, swapped_files, missing_key, world_readable_key,
 ]
 
 
-@pytest.mark.parametrize("harm", HARMS)
-def test_a_certificate_that_cannot_be_used_is_refused_before_anything_is_made(authority, tmp_path, harm):
+@pytest.mark.parametrize("harm", DEFECTS)
+def test_unusable_certificate_is_refused_before_any_data_is_created(authority, tmp_path, harm):
     certificate, key = authority.issue("harmed")
     expected = harm(certificate, key, authority)
-    # With a token that would be looked at first, were the certificate not.
+    # The join token is invalid too, which proves that the certificate is checked first.
     done = conclave(
         "serve", "--data-dir", tmp_path / "data", "--join", "127.0.0.1:1", *options(certificate, key), CONCLAVE_JOIN_TOKEN="none")
-    said = refusal(done)
-    assert all(str(part) in said for part in expected), said
-    assert "cannot be used for TLS" in said or harm is open_to_all
+    error = refusal(done)
+    assert all(str(part) in error for part in expected), error
+    assert "cannot be used for TLS" in error or harm is world_readable_key
     assert not (tmp_path / "data").exists()

@@ -1,4 +1,6 @@
-"""The AWS CLI and Powertools on Parameter Store; the calls of chamber, External Secrets Operator and the CSI provider, replayed."""
+"""Parameter Store with the AWS CLI and Powertools, and with replayed calls of chamber, External Secrets Operator and
+the CSI provider.
+"""
 from __future__ import annotations
 
 import json
@@ -10,7 +12,7 @@ import pytest
 from support.keys import make_key, outcome
 from support.marks import LONG
 from support.node import Node, new_value
-from support.parameters import ByHand, User, arn, every, get, history, new_level, new_path, put, statement, tag_list, tags, where
+from support.parameters import RawSSM, User, arn, every, get, history, new_level, new_path, put, statement, tag_list, tags, where
 from test_awscli import AWS
 
 pytestmark = pytest.mark.about("parameterstore")
@@ -23,7 +25,9 @@ def ssm(node: Node) -> Any:
 
 @pytest.fixture
 def aws(node: Node, tmp_path: Any) -> Any:
-    """aws("get-parameter --name", name): what it printed, as JSON; or the code of its error."""
+    """Returns a function that runs `aws ssm`, as in aws("get-parameter --name", name), and returns the parsed JSON
+    output or the error code.
+    """
     def run(words: str, *more: str) -> Any:
         done = subprocess.run(
             [str(AWS), "ssm", *words.split(), *more, "--output", "json", "--endpoint-url", node.endpoint],
@@ -41,10 +45,10 @@ def test_the_aws_cli_writes_and_reads(aws):
 
 @LONG
 @pytest.mark.timeout(600)
-def test_the_aws_cli_makes_every_call(node, aws):
+def test_every_operation_works_from_the_aws_cli(node, aws):
     path, first, second = new_path(), new_value(), new_value()
     name, resource = f"{path}/a", f"--resource-type Parameter --resource-id {path}/a"
-    ByHand(node).put_all([f"{path}/more/{number:02d}" for number in range(12)])
+    RawSSM(node).put_all([f"{path}/more/{number:02d}" for number in range(12)])
     assert aws(f"put-parameter --name {name} --type SecureString --tags Key=a,Value=1 --value", first)["Version"] == 1
     assert aws(f"put-parameter --name {name} --type SecureString --value", second) == "ParameterAlreadyExists"
     assert aws(f"put-parameter --name {name} --overwrite --value", second)["Version"] == 2
@@ -63,7 +67,7 @@ def test_the_aws_cli_makes_every_call(node, aws):
     assert [aws(f"delete-parameter --name {name}") for _ in range(2)] == [{}, "ParameterNotFound"]
 
 
-def test_powertools(ssm):
+def test_powertools_writes_and_reads_parameters(ssm):
     parameters = pytest.importorskip("aws_lambda_powertools.utilities.parameters", reason="Powertools needs Python 3.10")
     provider, path, password = parameters.SSMProvider(boto3_client=ssm), new_path(), new_value()
     assert provider.set(f"{path}/password", password, parameter_type="SecureString")["Version"] == 1
@@ -83,7 +87,7 @@ def test_powertools(ssm):
         provider.get(f"{path}/none")
 
 
-def test_chambers_calls(node, ssm):
+def test_chamber_call_sequence_works(node, ssm):
     service, alias = "/" + new_level(), "alias/parameter_store_key"
     name = f"{service}/db_password"
 
@@ -106,7 +110,7 @@ def test_chambers_calls(node, ssm):
     assert read() == (second, 2)
     assert [(one["Description"], one["Value"]) for one in history(ssm, name) if one["LastModifiedUser"]] == [("1", first), ("2", second)]
 
-    # `tag write`, `exec` with and without a label, `list-services`, `delete`.
+    # The calls behind chamber's `tag write`, `exec` with and without a label, `list-services` and `delete`.
     ssm.add_tags_to_resource(ResourceType="Parameter", ResourceId=name, Tags=tag_list(team="blue"))
     assert tags(ssm, name) == {"team": "blue"}
     ssm.label_parameter_version(Name=name, ParameterVersion=1, Labels=["stable"])
@@ -119,13 +123,13 @@ def test_chambers_calls(node, ssm):
     assert read() is None
 
 
-def test_the_calls_of_external_secrets_operator(node):
+def test_external_secrets_operator_call_sequence_works(node):
     path = new_path()
     name, below = f"{path}/db", arn(node, f"{path}/*")
     actions = "GetParameter PutParameter DeleteParameter ListTagsForResource AddTagsToResource RemoveTagsFromResource"
     ssm = User(node, statement("Allow", actions, below), statement("Allow", "DescribeParameters")).ssm
 
-    # PushSecret: a new parameter, and then a new value with other tags.
+    # PushSecret creates a parameter, then writes a new value and changes the tags.
     assert outcome(ssm.get_parameter, Name=name, WithDecryption=True) == "ParameterNotFound"
     pushed = {"Type": "SecureString", "KeyId": "alias/aws/ssm", "Description": "secret 'managed-by:external-secrets'"}
     first = put(ssm, name, Overwrite=False, Tags=tag_list(**{"managed-by": "external-secrets", "old": "x"}), **pushed)
@@ -134,7 +138,7 @@ def test_the_calls_of_external_secrets_operator(node):
     ssm.remove_tags_from_resource(ResourceType="Parameter", ResourceId=name, TagKeys=["old"])
     ssm.add_tags_to_resource(ResourceType="Parameter", ResourceId=name, Tags=tag_list(team="blue"))
 
-    # `data` with and without a version; `find` by name, which falls back to describing, and by tags.
+    # `data` reads with and without a version. `find` searches by name, falling back to DescribeParameters, and by tags.
     assert [get(ssm, one)["Value"] for one in (name, f"{name}:1")] == [second, first]
     by_path = {"Path": path, "Recursive": True, "WithDecryption": True}
     assert outcome(ssm.get_parameters_by_path, **by_path) == "AccessDeniedException"
@@ -147,11 +151,11 @@ def test_the_calls_of_external_secrets_operator(node):
     assert outcome(ssm.get_parameter, Name=name, WithDecryption=True) == "ParameterNotFound"
 
 
-def test_the_csi_provider_finds_what_it_asked_for_in_each_answer(node, ssm):
+def test_answers_echo_the_requested_name_or_arn_for_the_csi_provider(node, ssm):
     flat, deep = new_level(), new_path()
     for name in (flat, deep):
         put(ssm, name)
         ssm.label_parameter_version(Name=name, Labels=["live"])
-    for asked in (flat, "/" + flat, deep, arn(node, flat), arn(node, deep)):
-        found = ssm.get_parameters(Names=[asked, f"{asked}:1", f"{asked}:live"], WithDecryption=True)
-        assert len(found["Parameters"]) == 3 and all(asked in (one["Name"], one["ARN"]) for one in found["Parameters"])
+    for requested in (flat, "/" + flat, deep, arn(node, flat), arn(node, deep)):
+        found = ssm.get_parameters(Names=[requested, f"{requested}:1", f"{requested}:live"], WithDecryption=True)
+        assert len(found["Parameters"]) == 3 and all(requested in (one["Name"], one["ARN"]) for one in found["Parameters"])

@@ -1,4 +1,4 @@
-"""GetParametersByPath and DescribeParameters: paths, filters and pages."""
+"""GetParametersByPath and DescribeParameters: paths, filters and pagination."""
 from __future__ import annotations
 
 import time
@@ -9,14 +9,14 @@ import pytest
 
 from support.marks import LONG
 from support.node import Node
-from support.parameters import ByHand, every, new_path, put, tag_list, where
+from support.parameters import RawSSM, every, new_path, put, tag_list, where
 from support.refusals import refusal, too_large, too_small
 
 pytestmark = pytest.mark.about("parameterstore")
 
 INVALID = "ValidationException"
-# As many as the Advanced tier holds.
-COUNT = 100_000
+# The maximum number of parameters in the Advanced tier.
+ADVANCED_TIER_MAX = 100_000
 BAD_PATH = (
     "The parameter doesn't meet the parameter name requirements. The parameter name must begin with a forward slash \"/\". It can't be prefixed "
     'with \\"aws\\" or \\"ssm\\" (case-insensitive). It must use only letters, numbers, or the following symbols: . (period), - (hyphen), '
@@ -31,7 +31,7 @@ def ssm(node: Node) -> Any:
 
 @pytest.fixture(scope="module")
 def root(ssm: Any) -> str:
-    """A small tree, which no test changes."""
+    """Creates a small parameter tree that no test changes, and returns its root path."""
     root = new_path()
     put(ssm, f"{root}/a")
     put(ssm, f"{root}/a/list", Type="StringList", Tags=tag_list(team="blue", paid="yes"))
@@ -43,7 +43,7 @@ def root(ssm: Any) -> str:
     return root
 
 
-def leaves(parameters: list[dict]) -> str:
+def leaf_names(parameters: list[dict]) -> str:
     return " ".join(one["Name"].rpartition("/")[2] for one in parameters)
 
 
@@ -52,31 +52,31 @@ def test_a_path_matches_whole_levels(ssm, root):
         ("/a", False, "list secure"), ("/a/", False, "list secure"), ("/a", True, "Number list secure"), ("", False, "a"),
         ("", True, "a Number list secure x"), ("/a/list", True, ""), ("/A", True, ""),
     ]:
-        assert leaves(every(ssm, "get_parameters_by_path", Path=root + path, Recursive=is_recursive)) == expected
+        assert leaf_names(every(ssm, "get_parameters_by_path", Path=root + path, Recursive=is_recursive)) == expected
         option = "Recursive" if is_recursive else None
-        assert leaves(every(ssm, "describe_parameters", ParameterFilters=[where("Path", root + path, option=option)])) == expected
+        assert leaf_names(every(ssm, "describe_parameters", ParameterFilters=[where("Path", root + path, option=option)])) == expected
 
 
-def test_bad_paths(ssm):
+def test_invalid_paths_are_rejected(ssm):
     for path in ["a", "a/b", "/a b", "/a//b", "/a/*", "/ssm", "/AWS/x", "/aws/reference/secretsmanager/"]:
         with refusal(INVALID, BAD_PATH):
             ssm.get_parameters_by_path(Path=path)
 
 
-def test_filters_by_path(ssm, root):
+def test_get_parameters_by_path_applies_filters(ssm, root):
     def found(*filters: dict) -> list[dict]:
         return every(ssm, "get_parameters_by_path", Path=f"{root}/a", Recursive=True, ParameterFilters=filters)
 
-    assert leaves(found(where("Type", "SecureString", "StringList"))) == "list secure"
-    assert leaves(found(where("Type", "String", option="BeginsWith"))) == "Number list"
-    assert leaves(found(where("KeyId", "alias/aws/ssm"))) == leaves(found(where("KeyId", "alias/", option="BeginsWith"))) == "secure"
-    assert leaves(found(where("Type", "String"), where("KeyId", "alias/aws/ssm"))) == ""
+    assert leaf_names(found(where("Type", "SecureString", "StringList"))) == "list secure"
+    assert leaf_names(found(where("Type", "String", option="BeginsWith"))) == "Number list"
+    assert leaf_names(found(where("KeyId", "alias/aws/ssm"))) == leaf_names(found(where("KeyId", "alias/", option="BeginsWith"))) == "secure"
+    assert leaf_names(found(where("Type", "String"), where("KeyId", "alias/aws/ssm"))) == ""
     assert found(where("tag:team", "nobody")) == found() != []
     [labelled] = found(where("Label", "old"))
     assert (labelled["Value"], labelled["Version"], labelled.get("Selector")) == ("1", 1, None)
 
 
-def test_filters_of_describe(ssm, root):
+def test_describe_parameters_applies_filters(ssm, root):
     for filters, expected in [
         ([where("Name", f"{root}/a", f"{root}/ab/x")], "a x"), ([where("Name", f"{root}/a/", option="BeginsWith")], "Number list secure"),
         ([where("Name", "NUMB", option="Contains")], "Number"), ([where("Type", "StringList")], "list"),
@@ -85,14 +85,14 @@ def test_filters_of_describe(ssm, root):
         ([where("tag:team")], "list secure"), ([where("tag:team", "blue")], "list"), ([where("tag:team", "blue", option="BeginsWith")], "list"),
         ([where("tag:team", "blue", "bluegreen"), where("tag:paid", "yes")], "list"), ([where("tag:none")], ""),
     ]:
-        assert leaves(every(ssm, "describe_parameters", ParameterFilters=[where("Path", root, option="Recursive"), *filters])) == expected, filters
-    old = [where("Name", f"{root}/a/")]
-    assert leaves(every(ssm, "describe_parameters", Filters=old)) == "Number list secure"
-    assert leaves(every(ssm, "describe_parameters", Filters=[*old, where("Type", "SecureString")])) == "secure"
+        assert leaf_names(every(ssm, "describe_parameters", ParameterFilters=[where("Path", root, option="Recursive"), *filters])) == expected, filters
+    legacy_filters = [where("Name", f"{root}/a/")]
+    assert leaf_names(every(ssm, "describe_parameters", Filters=legacy_filters)) == "Number list secure"
+    assert leaf_names(every(ssm, "describe_parameters", Filters=[*legacy_filters, where("Type", "SecureString")])) == "secure"
     assert every(ssm, "describe_parameters", Shared=True) == []
 
 
-def test_bad_filters(ssm):
+def test_invalid_filters_are_rejected(ssm):
     def by_path(**members: Any) -> None:
         ssm.get_parameters_by_path(Path="/", **members)
 
@@ -120,10 +120,10 @@ def test_bad_filters(ssm):
 
 
 @pytest.mark.parametrize("operation", ["get_parameters_by_path", "describe_parameters"])
-def test_pages_have_ten_and_miss_nothing_that_stays(node, ssm, operation):
+def test_pages_default_to_ten_and_deletions_cause_no_skips(node, ssm, operation):
     path = new_path()
     names = [f"{path}/{number:02d}" for number in range(25)]
-    ByHand(node).put_all(names)
+    RawSSM(node).put_all(names)
     members = {"Path": path} if operation == "get_parameters_by_path" else {"ParameterFilters": [where("Path", path)]}
     page = getattr(ssm, operation)(**members)
     found = page["Parameters"]
@@ -136,23 +136,23 @@ def test_pages_have_ten_and_miss_nothing_that_stays(node, ssm, operation):
     assert [one["Name"] for one in found] == names[:10] + names[11:]
 
 
-def test_bad_pages(ssm, root):
-    for call, members, most in [
+def test_invalid_page_tokens_and_sizes_are_rejected(ssm, root):
+    for call, members, size_max in [
         (ssm.get_parameters_by_path, {"Path": root}, 10), (ssm.describe_parameters, {}, 50), (ssm.get_parameter_history, {"Name": f"{root}/a"}, 50),
     ]:
         with refusal("InvalidNextToken", "The following token is invalid: nonsense."):
             call(**members, NextToken="nonsense")
-        for size, constraint in [(0, too_small(1)), (most + 1, too_large(most))]:
+        for size, constraint in [(0, too_small(1)), (size_max + 1, too_large(size_max))]:
             with refusal(INVALID, containing=[f"at 'maxResults' failed to satisfy constraint: {constraint}"]):
                 call(**members, MaxResults=size)
 
 
 @LONG
 @pytest.mark.timeout(1800)
-def test_a_page_of_100000_parameters_costs_what_one_of_twenty_does(own_node):
-    store = ByHand(own_node)
+def test_page_latency_does_not_grow_with_the_parameter_count(own_node):
+    store = RawSSM(own_node)
     store.put_all([f"/few/{number:06d}" for number in range(20)])
-    store.put_all([f"/many/deep/{number:06d}" for number in range(COUNT)], Tier="Advanced")
+    store.put_all([f"/many/deep/{number:06d}" for number in range(ADVANCED_TIER_MAX)], Tier="Advanced")
 
     def timed(**members: Any) -> tuple[float, Any]:
         began = time.monotonic()
@@ -163,14 +163,14 @@ def test_a_page_of_100000_parameters_costs_what_one_of_twenty_does(own_node):
     ratios, count = [], 0
     while not ratios or token:
         seconds, page = timed(Path="/many", Recursive=True, **token)
-        # In turns, so that both meet the same load on the machine.
-        if count < 1_000 or count >= COUNT - 1_000:
+        # Alternate between the large and the small path, so that both are timed under the same machine load.
+        if count < 1_000 or count >= ADVANCED_TIER_MAX - 1_000:
             ratios.append(seconds / timed(Path="/few")[0])
         count += len(page["Parameters"])
         token = {"NextToken": page["NextToken"]} if "NextToken" in page else {}
-    assert count == COUNT
+    assert count == ADVANCED_TIER_MAX
     assert max(median(ratios[:100]), median(ratios[100:])) < 3
-    # Neither the levels below nor a filter that finds nothing make one call read them all.
+    # A call must not scan all parameters, whether they are in deeper levels or a filter matches none of them.
     assert store.call("GetParametersByPath", Path="/many") == {"Parameters": []}
     assert median(timed(Path="/many")[0] / timed(Path="/few")[0] for _ in range(50)) < 3
     assert "NextToken" in store.call("GetParametersByPath", Path="/many", Recursive=True, ParameterFilters=[where("Label", "none")])

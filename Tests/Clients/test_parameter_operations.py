@@ -1,4 +1,6 @@
-"""Parameters as an operator meets them: at rest, in snapshots, under new keys, during an upgrade, in findings, sinks, explain and the watch call."""
+"""Operating Parameter Store: encryption at rest, snapshots, key rotation, upgrades, findings, audit sinks, `access
+explain` and the watch API.
+"""
 from __future__ import annotations
 
 import json
@@ -14,7 +16,7 @@ from support.audit import AUDITED, awaited, metrics, receiving, records
 from support.certificates import Authority
 from support.cluster import Cluster
 from support.costs import signer
-from support.keys import Somebody, make_key, outcome, user
+from support.keys import Identity, make_key, outcome, user
 from support.marks import LONG
 from support.node import MARKER, START_SECONDS, Node, executable, new_name
 from support.operator import conclave
@@ -65,8 +67,8 @@ def expiration(**delay: float) -> dict:
     return parameter_policy("Expiration", Timestamp=(datetime.now(UTC) + timedelta(**delay)).isoformat(timespec="milliseconds"))
 
 
-def fill(node: Node) -> str:
-    """A path with parameters of every kind, each with older versions."""
+def create_sample_parameters(node: Node) -> str:
+    """Creates parameters of every kind, each with older versions, and returns their common path."""
     ssm, path = node.client(service="ssm"), new_path()
     kinds: dict[str, dict] = {
         "plain": {}, "list": {"Type": "StringList"}, "secure": {"Type": "SecureString"}, "long" * 200: {},
@@ -82,19 +84,21 @@ def fill(node: Node) -> str:
     return path
 
 
-def everything(node: Node, path: str) -> list[Any]:
-    """With the ciphertexts, which tools such as Terraform keep in their state."""
+def dump_parameters(node: Node, path: str) -> list[Any]:
+    """Returns each parameter with its history and tags. Ciphertexts are included, since tools such as Terraform keep
+    them in their state.
+    """
     ssm = node.client(service="ssm")
     found = every(ssm, "get_parameters_by_path", Path=path)
     assert len(found) == 5
     return [(one, history(ssm, one["Name"]), tags(ssm, one["Name"])) for one in found]
 
 
-def test_new_keys_and_a_restore_keep_every_version_and_no_file_shows_one(node, tmp_path):
-    path = fill(node)
-    expected = everything(node, path)
+def test_versions_survive_key_rotation_and_restore_and_are_encrypted_at_rest(node, tmp_path):
+    path = create_sample_parameters(node)
+    expected = dump_parameters(node, path)
     assert "destroyed the old ones" in operate(node, "operator", "rotate-keys")
-    assert everything(node, path) == expected
+    assert dump_parameters(node, path) == expected
     operate(node, "operator", "snapshot", "save", tmp_path / "snapshot")
     stored = [file for file in (*node.data.rglob("*"), tmp_path / "snapshot", node.log) if file.is_file() and "audit" not in file.parts]
     assert len(stored) > 5 and not [file for file in stored if MARKER.encode() in file.read_bytes()]
@@ -104,7 +108,7 @@ def test_new_keys_and_a_restore_keep_every_version_and_no_file_shows_one(node, t
     restored.secret_access_key = node.secret_access_key
     try:
         operate(restored, "operator", "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", seal_key)
-        assert everything(restored.start(), path) == expected
+        assert dump_parameters(restored.start(), path) == expected
         counts = [{name: count for name, count in metrics(one).items() if name.startswith("conclave_parameters")} for one in (node, restored)]
         assert counts[0] == counts[1] and counts[0]['conclave_parameters{tier="Advanced"}'] >= 1
         assert restored.client(service="ssm").put_parameter(Name=f"{path}/plain", Value="v", Overwrite=True)["Version"] == 4
@@ -112,24 +116,24 @@ def test_new_keys_and_a_restore_keep_every_version_and_no_file_shows_one(node, t
         restored.end()
 
 
-def test_a_notification_is_a_finding_and_an_event_and_the_expiry_deletes(node, ssm, sink):
-    warned, doomed = new_path(), new_path()
-    put(ssm, doomed, Tier="Advanced", Policies=json.dumps([expiration(seconds=4)]))
+def test_notification_raises_a_finding_and_an_event_and_expiration_deletes(node, ssm, sink):
+    warned, expiring = new_path(), new_path()
+    put(ssm, expiring, Tier="Advanced", Policies=json.dumps([expiration(seconds=4)]))
     put(ssm, warned, Tier="Advanced", Policies=json.dumps([expiration(days=1), parameter_policy("ExpirationNotification", Before="2", Unit="Days")]))
     ssm.label_parameter_version(Name=warned, Labels=["stable"])
     finding = findings.wait_for_finding(node, "parameter-expires-soon", arn(node, warned), confidential=True)
     assert (finding["severity"], finding["resource"]) == ("warning", arn(node, warned))
 
-    def sees(*actions: str) -> bool:
+    def sees_finding(*actions: str) -> bool:
         caller = signer(node, user(node, "conclave:GetStatus", *actions).credentials, "conclave")
         return warned.encode() in node.call(None, {}, by=caller, signed=[("X-Amz-Target", "Conclave.GetStatus")]).body
 
-    assert (sees("ssm:DescribeParameters"), sees("ssm:GetParameter")) == (True, False)
-    for action, name in (("NotifyParameterPolicy", warned), ("ExpireParameter", doomed)):
+    assert (sees_finding("ssm:DescribeParameters"), sees_finding("ssm:GetParameter")) == (True, False)
+    for action, name in (("NotifyParameterPolicy", warned), ("ExpireParameter", expiring)):
         [record] = awaited(node, action)
         assert (record["eventSource"], record["resources"][0]["ARN"]) == ("ssm.amazonaws.com", arn(node, name))
         assert set(record["additionalEventData"]) == {"policy", "policyType", "type"}
-    assert outcome(ssm.get_parameter, Name=doomed) == "ParameterNotFound"
+    assert outcome(ssm.get_parameter, Name=expiring) == "ParameterNotFound"
     assert [policy["PolicyStatus"] for policy in described(ssm, warned)["Policies"]] == ["Pending", "Finished"]
     put(ssm, warned, Policies="[{}]")
     ssm.delete_parameter(Name=warned)
@@ -139,17 +143,17 @@ def test_a_notification_is_a_finding_and_an_event_and_the_expiry_deletes(node, s
         assert all(name in (detail.get("name"), detail.get("parameter-name")) for detail in details)
         return sorted(detail.get("operation") or detail["policy-type"] for detail in details)
 
-    wait_for(lambda: len(events(warned)) >= 5 and len(events(doomed)) >= 3, 60, "the events", every=0.2)
+    wait_for(lambda: len(events(warned)) >= 5 and len(events(expiring)) >= 3, 60, "the events", every=0.2)
     assert events(warned) == ["Create", "Delete", "ExpirationNotification", "LabelParameterVersion", "Update"]
-    assert events(doomed) == ["Create", "Delete", "Expiration"]
+    assert events(expiring) == ["Create", "Delete", "Expiration"]
     wait_for(lambda: not findings.shown(node, "parameter-expires-soon"), findings.SECONDS, "the finding to end", every=0.5)
 
 
 @LONG
-def test_a_coming_expiry_is_a_finding_without_a_notification(node, ssm):
+def test_imminent_expiration_raises_a_finding_without_a_notification_policy(node, ssm):
     soon, distant = new_path(), new_path()
     put(ssm, distant, Tier="Advanced", Policies=json.dumps([expiration(days=1)]))
-    # The finding shows in the last quarter of the version's life.
+    # The finding appears in the last quarter of the version's lifetime.
     put(ssm, soon, Tier="Advanced", Policies=json.dumps([expiration(seconds=20)]))
     [finding] = wait_for(lambda: findings.shown(node, "parameter-expires-soon", arn(node, soon)), findings.SECONDS, "the finding", every=0.5)
     assert finding["severity"] == "warning" and "will be deleted at" in finding["text"]
@@ -157,7 +161,7 @@ def test_a_coming_expiry_is_a_finding_without_a_notification(node, ssm):
     ssm.delete_parameters(Names=[soon, distant])
 
 
-def test_explain_knows_the_tags_and_the_key_of_a_parameter(node, ssm):
+def test_explain_considers_the_tags_and_kms_key_of_a_parameter(node, ssm):
     name, key = new_path(), make_key(node)
     put(ssm, name, Tags=tag_list(team="blue"))
     reader = User(node, statement("Allow", "GetParameter PutParameter", StringEquals={"ssm:resourceTag/team": "blue"}))
@@ -170,7 +174,7 @@ def test_explain_knows_the_tags_and_the_key_of_a_parameter(node, ssm):
         assert answer["decision"] != "allowed" and f"{needed} on the parameter's key, {key}" in answer["reason"]
 
 
-def test_the_trail_finds_a_parameter_by_its_name(node, ssm):
+def test_audit_search_finds_a_parameter_by_name(node, ssm):
     path = new_path()
     for name in (f"{path}/a", f"{path}/ab"):
         put(ssm, name)
@@ -182,7 +186,7 @@ def test_the_trail_finds_a_parameter_by_its_name(node, ssm):
     assert "write ssm: before its name" in operate(node, "audit", "search", "--secret", f"{path}/a")
 
 
-def test_commands_that_look_for_secrets_say_what_to_use_for_parameters(node):
+def test_secret_only_commands_give_a_hint_for_parameters(node):
     for command in (("access", "who-can"), ("secret", "usage")):
         assert "covers only secrets" in conclave(*command, "ssm:/a", "--data-dir", node.data).stderr
     for command, words in [
@@ -193,12 +197,12 @@ def test_commands_that_look_for_secrets_say_what_to_use_for_parameters(node):
         assert words in conclave(*command, **node.client_environment()).stderr
 
 
-def test_one_cursor_tells_of_secrets_and_of_the_parameters_that_the_caller_may_read(node, ssm):
+def test_one_watch_cursor_covers_secrets_and_readable_parameters(node, ssm):
     path, secret = new_path(), new_name()
     reader = User(node, statement("Allow", "GetParametersByPath", arn(node, path)), statement("Deny", "GetParameter", arn(node, f"{path}/hidden")))
     key = {"AccessKeyId": reader.variables["AWS_ACCESS_KEY_ID"], "SecretAccessKey": reader.variables["AWS_SECRET_ACCESS_KEY"]}
     root = Watcher(node, SecretIds=[secret], ParameterPaths=[path], ParameterNames=[f"{path}-beside"])
-    limited = Watcher(node, Somebody(node, reader.arn, key), ParameterPaths=["/"])
+    limited = Watcher(node, Identity(node, reader.arn, key), ParameterPaths=["/"])
     with limited.begin() as connection:
         for name in ("/hidden", "-beside", "-other", "/deep/one"):
             put(ssm, path + name)
@@ -210,7 +214,7 @@ def test_one_cursor_tells_of_secrets_and_of_the_parameters_that_the_caller_may_r
     ssm.delete_parameter(Name=f"{path}/hidden")
     assert "ParameterChanges" in (answer := limited.ask()).json and limited.take(answer) == []
     assert [change["Labels"] for change in answer.json["ParameterChanges"]] == [{"stable": 1}]
-    # A new process has forgotten the changes, and finds them in the state.
+    # After a restart the node has no changes in memory, and must find them in the stored state.
     node.stop()
     node.start(same_port=True)
     answer = root.ask()
@@ -251,7 +255,7 @@ def test_parameters_can_be_written_once_every_node_has_the_new_release(tmp_path)
 
 
 @LONG
-def test_a_list_whose_pattern_needs_a_comma_stays_writable_after_the_upgrade(make_node):
+def test_string_list_whose_pattern_requires_a_comma_stays_writable_after_upgrade(make_node):
     node, pair, mismatch = make_node(binary=previous("--last")).start(), "^[0-9]+,[0-9]+$", "ParameterPatternMismatchException"
     put(node.client(service="ssm"), "/pair", Type="StringList", Value="80,443", AllowedPattern=pair)
     node.stop()

@@ -1,4 +1,4 @@
-"""Reading parameters by name: spellings, ARNs, selectors, history, and SecureString under KMS."""
+"""Reading parameters by name: name forms, ARNs, selectors, history, and SecureString encryption with KMS."""
 from __future__ import annotations
 
 import base64
@@ -9,7 +9,7 @@ import pytest
 
 from support.keys import make_key, outcome
 from support.node import MARKER, Node, new_name
-from support.parameters import ByHand, User, arn, described, every, get, history, new_level, new_path, put, statement
+from support.parameters import RawSSM, User, arn, described, every, get, history, new_level, new_path, put, statement
 from support.refusals import refusal, too_long, violation
 from test_parameter_writes import BAD_NAME, INVALID
 
@@ -26,7 +26,7 @@ def name() -> str:
     return new_path()
 
 
-def test_a_name_of_one_level_has_two_spellings(node, ssm):
+def test_leading_slash_is_optional_for_a_top_level_name(node, ssm):
     name = new_level()
     put(ssm, "/" + name)
     assert ssm.put_parameter(Name=name, Value="x", Overwrite=True)["Version"] == 2
@@ -39,7 +39,7 @@ def test_a_name_of_one_level_has_two_spellings(node, ssm):
     assert [one["Name"] for one in ssm.get_parameters(Names=[name, "/" + name, name])["Parameters"]] == ["/" + name, name]
 
 
-def test_selectors_also_after_an_arn(node, ssm, name):
+def test_selectors_work_with_names_and_arns(node, ssm, name):
     first, second = put(ssm, name), put(ssm, name)
     ssm.label_parameter_version(Name=name, ParameterVersion=1, Labels=["old"])
     for base in (name, arn(node, name)):
@@ -50,11 +50,11 @@ def test_selectors_also_after_an_arn(node, ssm, name):
         assert [one["Value"] for one in history(ssm, base)] == [first, second]
 
 
-def test_refused_reads(node, ssm, name):
+def test_invalid_reads_get_aws_errors(node, ssm, name):
     put(ssm, name)
-    whole = arn(node, name)
-    elsewhere, document = whole.replace(node.region, "eu-west-3"), whole.replace(":parameter/", ":document/")
-    for asked, code, text in [
+    full_arn = arn(node, name)
+    other_region_arn, document = full_arn.replace(node.region, "eu-west-3"), full_arn.replace(":parameter/", ":document/")
+    for requested, code, text in [
         *((name + "/none" + selector, "ParameterNotFound", "") for selector in ("", ":1", ":live")),
         *((f"{name}:{number}", "ParameterVersionNotFound",
            f"Systems Manager could not find version {number} of {name}. Verify the version and try again.") for number in (0, 9)),
@@ -63,17 +63,17 @@ def test_refused_reads(node, ssm, name):
         (f"{name}:1:2", INVALID, "Invalid parameter name. Please use correct syntax for referencing a version/label  <name>:<version/label>"),
         (f"{name}:{'9' * 30}", [INVALID, "ParameterVersionNotFound"], None),
         ("a/b", INVALID, BAD_NAME),
-        (elsewhere, INVALID, f"Incorrect region in: {elsewhere}"),
+        (other_region_arn, INVALID, f"Incorrect region in: {other_region_arn}"),
         (document, INVALID, f"Incorrect resource type document in: {document}"),
         ("", INVALID, None),
     ]:
         with refusal(code, text):
-            get(ssm, asked)
+            get(ssm, requested)
     with refusal("AccessDeniedException", containing=["because no resource-based policy allows the ssm:GetParameter action"]):
-        get(ssm, whole.replace(node.account, "210987654321"))
+        get(ssm, full_arn.replace(node.account, "210987654321"))
 
 
-def test_several_at_once(node, ssm, name):
+def test_get_parameters_sorts_deduplicates_and_lists_invalid_names(node, ssm, name):
     first, _, other = put(ssm, f"{name}/a"), put(ssm, f"{name}/a"), put(ssm, f"{name}/b", Type="SecureString")
     invalid = [f"{name}/a:1:2", f"{name}/a:9", f"{name}/a:none", f"{name}/none", "a/b", "no name"]
     found = ssm.get_parameters(Names=[f"{name}/b", *reversed(invalid), f"{name}/a:1", f"{name}/b"], WithDecryption=True)
@@ -85,7 +85,7 @@ def test_several_at_once(node, ssm, name):
         ssm.get_parameters(Names=list("abcdefghijk"))
 
 
-def test_history_and_metadata_have_each_versions_members(node, ssm, name):
+def test_history_and_metadata_report_the_fields_of_each_version(node, ssm, name):
     writer = User(node, statement("Allow", "PutParameter"))
     first = put(ssm, name)
     second = put(writer.ssm, name, Type="SecureString", Description="d", AllowedPattern=".+", Tier="Advanced")
@@ -104,8 +104,8 @@ def test_history_and_metadata_have_each_versions_members(node, ssm, name):
     assert [one["Version"] for one in every(ssm, "get_parameter_history", Name=name, MaxResults=1)] == [1, 2]
 
 
-def test_the_wire(node, ssm, name):
-    call = ByHand(node).call
+def test_raw_responses_match_aws(node, ssm, name):
+    call = RawSSM(node).call
     put(ssm, name)
     assert call("GetParameter", Name=name + "/none") == {"__type": "ParameterNotFound"}
     assert call("GetParameters", Names=[name + "/none"])["Parameters"] == call("GetParameters", Names=[name])["InvalidParameters"] == []
@@ -130,7 +130,7 @@ def test_without_decryption_a_secure_value_is_ciphertext_in_every_read(ssm, name
         assert MARKER.encode() not in base64.b64decode(found["Value"], validate=True)
 
 
-def test_kms_opens_a_standard_value_with_the_context_but_not_under_the_default_key(node, ssm, name):
+def test_kms_decrypts_a_standard_value_only_with_its_context_and_a_customer_key(node, ssm, name):
     kms, alias = node.client(service="kms"), new_name("alias/")
     kms.create_alias(AliasName=alias, TargetKeyId=make_key(node))
     context = {"PARAMETER_ARN": arn(node, name)}
@@ -143,7 +143,7 @@ def test_kms_opens_a_standard_value_with_the_context_but_not_under_the_default_k
     assert outcome(kms.decrypt, CiphertextBlob=default, EncryptionContext=context) in ("AccessDeniedException", "InvalidCiphertextException")
 
 
-def test_a_key_that_is_disabled_or_missing(node, ssm, name):
+def test_disabled_or_missing_kms_key_gives_invalid_key_id(node, ssm, name):
     key = make_key(node)
     put(ssm, name, Type="SecureString", KeyId=key)
     node.client(service="kms").disable_key(KeyId=key)
@@ -158,7 +158,7 @@ def test_a_key_that_is_disabled_or_missing(node, ssm, name):
     assert ssm.get_parameter(Name=name)["Parameter"]["Version"] == 1
 
 
-def test_get_parameters_answers_with_the_blanks_around_a_name(node):
+def test_get_parameters_echoes_whitespace_around_a_name(node):
     ssm, name = node.client(service="ssm"), new_path()
     value = put(ssm, name)
     assert [(one["Name"], one["Value"]) for one in ssm.get_parameters(Names=[f" {name} "])["Parameters"]] == [(f" {name} ", value)]

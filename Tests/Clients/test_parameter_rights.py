@@ -1,4 +1,4 @@
-"""Parameter Store's actions, resources and condition keys, and the rights in KMS that a SecureString needs."""
+"""IAM actions, resources and condition keys of Parameter Store, and the KMS permissions that a SecureString needs."""
 from __future__ import annotations
 
 import json
@@ -27,8 +27,8 @@ def name() -> str:
     return new_path()
 
 
-def calls(name: str) -> dict[str, tuple[str, dict]]:
-    """Each action on one parameter, with its method and members. The deletions come last."""
+def calls_by_action(name: str) -> dict[str, tuple[str, dict]]:
+    """Maps each IAM action on one parameter to its boto3 method and arguments. The deletions come last."""
     resource, labels = {"ResourceType": "Parameter", "ResourceId": name}, {"Name": name, "ParameterVersion": 1, "Labels": ["a"]}
     return {
         "PutParameter": ("put_parameter", {"Name": name, "Value": "x", "Type": "String", "Overwrite": True}),
@@ -45,11 +45,11 @@ def calls(name: str) -> dict[str, tuple[str, dict]]:
     }
 
 
-def test_each_call_has_the_action_of_its_name_on_the_parameter(node, ssm, name):
-    user = User(node, *(statement("Allow", action, arn(node, f"{name}/{action}")) for action in calls(name)))
-    for action in calls(name):
+def test_each_operation_needs_the_action_of_the_same_name(node, ssm, name):
+    user = User(node, *(statement("Allow", action, arn(node, f"{name}/{action}")) for action in calls_by_action(name)))
+    for action in calls_by_action(name):
         put(ssm, f"{name}/{action}")
-        allowed = [one for one, (method, members) in calls(f"{name}/{action}").items() if outcome(getattr(user.ssm, method), **members) != DENIED]
+        allowed = [one for one, (method, members) in calls_by_action(f"{name}/{action}").items() if outcome(getattr(user.ssm, method), **members) != DENIED]
         assert allowed == [action]
     with refusal(
         DENIED,
@@ -60,34 +60,34 @@ def test_each_call_has_the_action_of_its_name_on_the_parameter(node, ssm, name):
 
 
 @pytest.mark.parametrize("key", ["aws:ResourceTag/team", "ssm:resourceTag/team"])
-def test_a_parameter_brings_its_tags(node, ssm, name, key):
+def test_resource_tag_conditions_apply_to_every_operation(node, ssm, name, key):
     user = User(node, statement("Allow", "*", StringEquals={key: "blue"}))
     for team, expected in [("red", DENIED), ("blue", "ok")]:
-        for method, members in calls(name).values():
+        for method, members in calls_by_action(name).values():
             if method == "put_parameter" or method.startswith("delete"):
                 ssm.delete_parameters(Names=[name])
                 put(ssm, name, Tags=tag_list(team=team))
             assert outcome(getattr(user.ssm, method), **members) == expected, method
 
 
-def test_the_condition_keys_of_a_write(node, name):
-    def tried(user: User, leaf: str, **members: Any) -> str:
+def test_writes_supply_their_condition_keys(node, name):
+    def try_put(user: User, leaf: str, **members: Any) -> str:
         return outcome(user.ssm.put_parameter, Name=f"{name}/{leaf}", Type="String", Value="x", **members)
 
     writing = statement("Allow", "PutParameter")
-    careful = User(node, writing, *(statement("Deny", "PutParameter", StringEquals={key: "true"}) for key in ("ssm:Overwrite", "ssm:Policies")))
+    restricted = User(node, writing, *(statement("Deny", "PutParameter", StringEquals={key: "true"}) for key in ("ssm:Overwrite", "ssm:Policies")))
     policies = {"Tier": "Advanced", "Policies": json.dumps([parameter_policy("NoChangeNotification", After="1", Unit="Days")])}
-    assert [tried(careful, "a"), tried(careful, "a", Overwrite=True), tried(careful, "b", **policies)] == ["ok", DENIED, DENIED]
-    assert tried(careful, "b", Tags=tag_list(team="blue")) == DENIED
+    assert [try_put(restricted, "a"), try_put(restricted, "a", Overwrite=True), try_put(restricted, "b", **policies)] == ["ok", DENIED, DENIED]
+    assert try_put(restricted, "b", Tags=tag_list(team="blue")) == DENIED
     condition = {"StringEquals": {"aws:RequestTag/team": "blue"}, "ForAllValues:StringEquals": {"aws:TagKeys": ["team"]}}
     tagging = User(node, statement("Allow", "PutParameter AddTagsToResource", **condition))
     attempts = [tag_list(team="red"), tag_list(team="blue", more="x"), tag_list(team="blue")]
-    assert [tried(tagging, "b", Tags=one) for one in attempts] == [DENIED, DENIED, "ok"]
+    assert [try_put(tagging, "b", Tags=one) for one in attempts] == [DENIED, DENIED, "ok"]
     resource = {"ResourceType": "Parameter", "ResourceId": f"{name}/b"}
     assert [outcome(tagging.ssm.add_tags_to_resource, **resource, Tags=one) for one in attempts] == [DENIED, DENIED, "ok"]
 
 
-def test_one_refused_name_fails_a_whole_batch(node, ssm, name):
+def test_one_denied_name_fails_the_whole_batch(node, ssm, name):
     names = [f"{name}/allowed", f"{name}/other"]
     for one in names:
         put(ssm, one)
@@ -96,7 +96,7 @@ def test_one_refused_name_fails_a_whole_batch(node, ssm, name):
     assert ssm.get_parameters(Names=names)["InvalidParameters"] == []
 
 
-def test_by_path_asks_about_the_path_and_leaves_out_what_is_denied(node, ssm, name):
+def test_get_by_path_authorizes_the_path_and_omits_denied_parameters(node, ssm, name):
     for leaf in ("a", "deep/b", "hidden"):
         put(ssm, f"{name}/{leaf}")
 
@@ -107,19 +107,19 @@ def test_by_path_asks_about_the_path_and_leaves_out_what_is_denied(node, ssm, na
     assert found(User(node, by_path)) == ["a", "deep/b", "hidden"]
     for action in ("GetParametersByPath", "GetParameter", "GetParameters"):
         assert found(User(node, by_path, statement("Deny", action, arn(node, f"{name}/hidden")))) == ["a", "deep/b"]
-    flat = User(node, by_path, statement("Deny", "GetParametersByPath", StringEquals={"ssm:Recursive": "true"}))
-    asked = [{"Path": name}, {"Path": name, "Recursive": True}, {"Path": "/"}]
-    assert [outcome(flat.ssm.get_parameters_by_path, **members) for members in asked] == ["ok", DENIED, DENIED]
+    non_recursive = User(node, by_path, statement("Deny", "GetParametersByPath", StringEquals={"ssm:Recursive": "true"}))
+    requests = [{"Path": name}, {"Path": name, "Recursive": True}, {"Path": "/"}]
+    assert [outcome(non_recursive.ssm.get_parameters_by_path, **members) for members in requests] == ["ok", DENIED, DENIED]
 
 
-def test_describe_needs_the_right_to_everything(node, ssm, name):
+def test_describe_needs_permission_on_all_resources(node, ssm, name):
     put(ssm, name)
     filters = {"ParameterFilters": [where("Name", name)]}
     assert outcome(User(node, statement("Allow", "DescribeParameters", arn(node, name))).ssm.describe_parameters, **filters) == DENIED
     assert len(every(User(node, statement("Allow", "DescribeParameters")).ssm, "describe_parameters", **filters)) == 1
 
 
-def test_another_account_has_other_parameters(node, ssm, name):
+def test_parameters_are_isolated_between_accounts(node, ssm, name):
     value = put(ssm, name)
     other = as_somebody(node, neighbour(node).credentials, "ssm")
     assert every(other, "describe_parameters") == every(other, "get_parameters_by_path", Path="/", Recursive=True) == []
@@ -129,7 +129,7 @@ def test_another_account_has_other_parameters(node, ssm, name):
 
 
 @pytest.mark.parametrize(("tier", "action"), [("Standard", "kms:Encrypt"), ("Advanced", "kms:GenerateDataKey")])
-def test_only_a_key_of_ones_own_needs_rights_in_kms(node, name, tier, action):
+def test_only_a_customer_managed_key_needs_kms_permissions(node, name, tier, action):
     key, secure, everything = make_key(node), {"Type": "SecureString", "Tier": tier}, statement("Allow", "*")
     condition = {"kms:ViaService": f"ssm.{node.region}.amazonaws.com", "kms:EncryptionContext:PARAMETER_ARN": arn(node, name)}
     plain, writer, reader = (
@@ -151,7 +151,7 @@ def test_only_a_key_of_ones_own_needs_rights_in_kms(node, name, tier, action):
 
 
 @pytest.mark.parametrize("denied", ["Delete*", "DeleteParameter", "DeleteParameters"])
-def test_a_deny_of_deletion_refuses_an_expiration(node, ssm, name, denied):
+def test_deny_on_delete_blocks_an_expiration_policy(node, ssm, name, denied):
     expires = {"Tier": "Advanced", "Policies": json.dumps([parameter_policy("Expiration", Timestamp="2099-01-01T00:00:00Z")])}
     writer = User(node, statement("Allow", "PutParameter"), statement("Deny", denied, arn(node, f"{name}/kept*"))).ssm
     put(writer, f"{name}/kept")
@@ -159,14 +159,14 @@ def test_a_deny_of_deletion_refuses_an_expiration(node, ssm, name, denied):
         with refusal(DENIED, containing=["ssm:DeleteParameter", "explicit deny", "An Expiration policy would delete the parameter."]):
             put(writer, f"{name}/{leaf}", **expires)
     put(writer, f"{name}/kept", Tier="Advanced", Policies=json.dumps([parameter_policy("NoChangeNotification", After="1", Unit="Days")]))
-    # An Expiration needs no Allow of deletion, and a write that only inherits one is not refused.
+    # An Expiration policy needs no explicit permission to delete, and a write that only inherits the policy is allowed.
     put(writer, f"{name}/other", **expires)
     put(ssm, f"{name}/kept", **expires)
     put(writer, f"{name}/kept")
     assert [(one["Name"], one["Version"]) for one in every(ssm, "get_parameters_by_path", Path=name)] == [(f"{name}/kept", 4), (f"{name}/other", 1)]
 
 
-def test_a_deny_of_deletion_by_tag_refuses_an_expiration(node, ssm, name):
+def test_tag_based_deny_on_delete_blocks_an_expiration_policy(node, ssm, name):
     expires = {"Tier": "Advanced", "Policies": json.dumps([parameter_policy("Expiration", Timestamp="2099-01-01T00:00:00Z")])}
     deny = statement("Deny", "Delete*", StringEquals={"aws:ResourceTag/keep": "yes"})
     writer = User(node, statement("Allow", "PutParameter AddTagsToResource"), deny).ssm

@@ -1,4 +1,4 @@
-"""SearchParameters: folders, any part of a name, and only what other calls would show."""
+"""SearchParameters: folders, substring matches, and results limited to what other operations would show the caller."""
 from __future__ import annotations
 
 import json
@@ -8,7 +8,7 @@ import pytest
 
 from support.denials import signed
 from support.node import Node, new_value
-from support.parameters import ByHand, User, arn, new_path, put, statement, tag_list
+from support.parameters import RawSSM, User, arn, new_path, put, statement, tag_list
 
 pytestmark = pytest.mark.about("parameterstore")
 
@@ -34,18 +34,18 @@ def names(answer: dict, path: str) -> list[str]:
     return [name.removeprefix(path) for name in folders + [entry["Name"] for entry in answer["Parameters"]]]
 
 
-def test_folders_texts_and_pages(node: Node, path: str) -> None:
+def test_search_supports_folders_substrings_and_pagination(node: Node, path: str) -> None:
     assert names(search(node, Prefix=f"{path}/", Folders=True), path) == ["/app-old/ 1", "/app/ 3", "/top"]
     assert names(search(node, Prefix=path, Text="sTRIPE"), path) == ["/app-old/stripe", "/app/Stripe-key"]
-    asked = {"Prefix": f"{path}/", "Folders": True, "MaxResults": 2}
-    token = search(node, **asked)["NextToken"]
-    last = search(node, **asked, NextToken=token)
+    query = {"Prefix": f"{path}/", "Folders": True, "MaxResults": 2}
+    token = search(node, **query)["NextToken"]
+    last = search(node, **query, NextToken=token)
     assert names(last, path) == ["/top"] and "NextToken" not in last
     assert search(node, Prefix="/other", NextToken=token)["__type"] == "InvalidNextTokenException"
     assert search(node, MaxResults=51)["__type"] == "ValidationException"
 
 
-def test_an_entry_has_no_value(node: Node) -> None:
+def test_results_contain_no_values(node: Node) -> None:
     name, value = new_path(), new_value()
     put(node.client(service="ssm"), name, Value=value, Description="about", Tags=tag_list(team="blue"))
     [entry] = search(node, Prefix=name)["Parameters"]
@@ -65,20 +65,20 @@ def test_each_caller_sees_what_other_calls_would_show(node: Node, path: str) -> 
 
 
 @pytest.mark.parametrize("actions, more", [("", set()), ("GetParameterHistory", {"Description"}), ("ListTagsForResource", {"Tags"})])
-def test_details_and_tags_need_their_rights(node: Node, path: str, actions: str, more: set) -> None:
+def test_details_and_tags_need_their_own_permissions(node: Node, path: str, actions: str, more: set) -> None:
     [entry] = search(node, User(node, statement("Allow", f"GetParameter {actions}")), Prefix=f"{path}/top")["Parameters"]
     assert set(entry) & {"Description", "Tags"} == more and ("LastModifiedUser" in entry) == ("Description" in more)
 
 
-def test_hidden_parameters_make_no_page_short(node: Node) -> None:
+def test_hidden_parameters_do_not_shorten_a_page(node: Node) -> None:
     path = new_path()
-    ByHand(node).put_all([f"{path}/{number:03}" for number in range(600)])
+    RawSSM(node).put_all([f"{path}/{number:03}" for number in range(600)])
     answer = search(node, User(node, statement("Allow", "GetParameter", arn(node, f"{path}/*99"))), MaxResults=6)
     assert names(answer, path) == [f"/{hundreds}99" for hundreds in range(6)] and "NextToken" not in answer
 
 
 @pytest.mark.parametrize("action", ["ssm:DescribeParameters", "conclave:SearchParameters"])
-def test_only_a_deny_refuses_the_search(node: Node, action: str) -> None:
+def test_only_an_explicit_deny_blocks_the_search(node: Node, action: str) -> None:
     denied = User(node, statement("Allow", "*"), statement("Deny", action))
     refusal = search(node, denied)
     assert refusal["__type"] == "AccessDeniedException" and action in refusal["Message"]

@@ -1,4 +1,4 @@
-"""Secrets by their names in AWS's Parameter Store, which many tools read them by."""
+"""Reading secrets through Parameter Store's /aws/reference/secretsmanager/ names, as many tools do."""
 from __future__ import annotations
 
 import json
@@ -19,7 +19,7 @@ def ssm(node: Node) -> Any:
     return node.client(service="ssm")
 
 
-def test_a_secret_is_a_parameter(sm: Any, ssm: Any) -> None:
+def test_secret_is_readable_as_a_parameter(sm: Any, ssm: Any) -> None:
     name, value = new_name(), new_value()
     made = sm.create_secret(Name=name, SecretString=value)
     parameter = ssm.get_parameter(Name=PREFIX + name, WithDecryption=True)["Parameter"]
@@ -30,7 +30,7 @@ def test_a_secret_is_a_parameter(sm: Any, ssm: Any) -> None:
         made["ARN"], name, made["VersionId"], value, ["AWSCURRENT"])
 
 
-def test_a_label_or_a_version_behind_the_name_chooses(sm: Any, ssm: Any) -> None:
+def test_selector_picks_a_label_or_version_of_the_secret(sm: Any, ssm: Any) -> None:
     name, first, second = new_name(), new_value(), new_value()
     made = sm.create_secret(Name=name, SecretString=first)
     sm.put_secret_value(SecretId=name, SecretString=second)
@@ -53,17 +53,17 @@ def test_a_label_or_a_version_behind_the_name_chooses(sm: Any, ssm: Any) -> None
         (PREFIX + "missing", False, "ValidationException", "WithDecryption flag must be True for retrieving a Secret Manager secret."),
     ],
 )
-def test_refusals(ssm: Any, name: str, decrypts: bool, code: str, text: str) -> None:
+def test_invalid_references_get_aws_errors(ssm: Any, name: str, decrypts: bool, code: str, text: str) -> None:
     with pytest.raises(ClientError) as refusal:
         ssm.get_parameter(Name=name, WithDecryption=decrypts)
     assert refusal.value.response["Error"]["Code"] == code and text in refusal.value.response["Error"]["Message"]
 
 
-def test_several_at_once(sm: Any, ssm: Any) -> None:
+def test_get_parameters_reads_several_secrets(sm: Any, ssm: Any) -> None:
     names = sorted(new_name() for _ in range(2))
     for name in names:
         sm.create_secret(Name=name, SecretString=name)
-    asked = [PREFIX + names[1], PREFIX + "missing", PREFIX + names[0], PREFIX + names[1], "/other"]
-    found = ssm.get_parameters(Names=asked, WithDecryption=True)
+    requested = [PREFIX + names[1], PREFIX + "missing", PREFIX + names[0], PREFIX + names[1], "/other"]
+    found = ssm.get_parameters(Names=requested, WithDecryption=True)
     assert [parameter["Value"] for parameter in found["Parameters"]] == names
     assert found["InvalidParameters"] == [PREFIX + "missing", "/other"]

@@ -13,7 +13,7 @@ from support.manual import Terminal, blocks
 from support.marks import LONG
 from support.node import MARKER, Node, new_value
 from support.operator import conclave, refusal
-from support.parameters import ByHand, User, arn, new_level, new_path, put, statement
+from support.parameters import RawSSM, User, arn, new_level, new_path, put, statement
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("parameterstore", "launcher", "agent", "everyday")
@@ -31,19 +31,20 @@ def path() -> str:
     return new_path()
 
 
-def typed(node: Node, *words: object, **variables: str) -> subprocess.CompletedProcess:
+def run_command(node: Node, *words: object, **variables: str) -> subprocess.CompletedProcess:
     done = conclave(*words, **{**node.client_environment(), **variables})
     assert MARKER not in done.stderr
     return done
 
 
-def environment(node: Node, *options: str, **variables: str) -> dict[str, str]:
-    done = typed(node, "run", *options, "--", "env", "-0", **variables)
+# Returns the environment variables that a program gets from `conclave run` with these options.
+def run_environment(node: Node, *options: str, **variables: str) -> dict[str, str]:
+    done = run_command(node, "run", *options, "--", "env", "-0", **variables)
     assert done.returncode == 0, done.stderr
     return dict(entry.split("=", 1) for entry in done.stdout.split("\0") if entry)
 
 
-def test_run_takes_each_form_of_reference_beside_a_secret(node, ssm, path, secret, value):
+def test_run_accepts_every_reference_form_together_with_a_secret(node, ssm, path, secret, value):
     flat, old = new_level(), put(ssm, f"{path}/a")
     ssm.label_parameter_version(Name=f"{path}/a", Labels=["old"])
     new, password = put(ssm, f"{path}/a", Type="SecureString"), new_value()
@@ -52,18 +53,18 @@ def test_run_takes_each_form_of_reference_beside_a_secret(node, ssm, path, secre
         "NEW": (f"ssm:{path}/a", new), "FIRST": (f"ssm:{path}/a:1", old), "OLD": (f"ssm:{path}/a:old", old), "ECS": (arn(node, f"{path}/a"), new),
         "PINNED": (arn(node, f"{path}/a:1"), old), "MEMBER": (f"ssm:/{flat}:1#port", "5432"), "SECRET": (secret["Name"], value),
     }
-    found = environment(node, *(f"--env={variable}={text}" for variable, (text, _) in references.items()), "--secret", f"ssm:{flat}")
+    found = run_environment(node, *(f"--env={variable}={text}" for variable, (text, _) in references.items()), "--secret", f"ssm:{flat}")
     assert {variable: found[variable] for variable in references} == {variable: expected for variable, (_, expected) in references.items()}
     assert (found["DB_PASSWORD"], found["PORT"]) == (password, "5432")
 
 
-def test_run_takes_a_path_with_the_right_to_that_path_alone(node, ssm, path):
-    ByHand(node).put_all([f"{path}/n{number}" for number in range(12)])
+def test_run_prefix_needs_permission_only_on_that_path(node, ssm, path):
+    RawSSM(node).put_all([f"{path}/n{number}" for number in range(12)])
     key = put(ssm, f"{path}/mail/api-key", Type="SecureString")
     put(ssm, f"{path}/ld_preload")
     put(ssm, f"{path}x/outside")
     user = User(node, statement("Allow", "GetParametersByPath", arn(node, path)))
-    found = environment(node, "--prefix", f"ssm:{path}/", **user.variables)
+    found = run_environment(node, "--prefix", f"ssm:{path}/", **user.variables)
     assert (found["MAIL_API_KEY"], found["N0"], found["N11"]) == (key, "v", "v") and not {"LD_PRELOAD", "OUTSIDE"} & found.keys()
 
 
@@ -75,11 +76,11 @@ def test_run_does_not_start_without_its_parameters(node, ssm, path):
         ("--env=A=ssm:prod/a", "begins with a slash"), ("--env=A=ssm:/aws/reference/secretsmanager/a", "stands for a secret"),
         (f"--prefix=ssm:{path}/none/", "found no parameter below"), ("--prefix=ssm:prod/", "is not a path of parameters"),
     ]:
-        done = typed(node, "run", option, "--", "echo", "started")
+        done = run_command(node, "run", option, "--", "echo", "started")
         assert done.returncode == 125 and words in refusal(done)
 
 
-def test_run_restarts_when_a_parameter_changes_or_joins(node, ssm, path, tmp_path):
+def test_run_restarts_when_a_parameter_changes_or_is_added(node, ssm, path, tmp_path):
     put(ssm, f"{path}/named", Value="one")
     put(ssm, f"{path}/folder/b", Value="one")
     options = ["--env", f"A=ssm:{path}/named", "--prefix", f"ssm:{path}/folder/", "--restart"]
@@ -92,10 +93,10 @@ def test_run_restarts_when_a_parameter_changes_or_joins(node, ssm, path, tmp_pat
         assert "polling" not in program.log
 
 
-def test_templates_have_cloudformations_forms_and_keep_its_types_apart(node, ssm, path, tmp_path):
+def test_templates_accept_cloudformation_syntax_and_check_the_parameter_type(node, ssm, path, tmp_path):
     def render(text: str) -> subprocess.CompletedProcess:
         (tmp_path / "template").write_text(text.replace("PATH", path))
-        return typed(node, "render", tmp_path / "template")
+        return run_command(node, "render", tmp_path / "template")
 
     put(ssm, f"{path}/plain", Value='{"host": "old"}')
     put(ssm, f"{path}/plain", Value="it's")
@@ -107,11 +108,11 @@ def test_templates_have_cloudformations_forms_and_keep_its_types_apart(node, ssm
         ("{{ssm:PATH/none}}", "ParameterNotFound"), ("{{ssm-secure:PATH/secure}}", "begins with neither"),
         ("{{ssm:PATH/a:1:2}}", "one version or label"),
     ]:
-        assert words in (said := refusal(render("\n" + text))) and "line 2" in said
+        assert words in (error := refusal(render("\n" + text))) and "line 2" in error
 
 
-def test_the_agent_follows_a_value_a_label_and_a_parameter_that_comes_later(node, ssm, path, tmp_path, watch):
-    def holds(file: str, text: str) -> None:
+def test_agent_follows_new_values_moved_labels_and_new_parameters(node, ssm, path, tmp_path, watch):
+    def wait_for_content(file: str, text: str) -> None:
         wait_for(lambda: (tmp_path / file).exists() and (tmp_path / file).read_text() == text, 30, f"the new content of '{file}'")
 
     flat, first = new_level(), put(ssm, path, Type="SecureString")
@@ -121,15 +122,15 @@ def test_the_agent_follows_a_value_a_label_and_a_parameter_that_comes_later(node
     files += ["--template", f"{tmp_path}/template={tmp_path}/live"]
     agent = watch(node, "--listen", "none", *files, command="agent", ready="wrote the result of a template")
     second = put(ssm, path, Type="SecureString")
-    holds("newest", second)
-    holds("live", first)
+    wait_for_content("newest", second)
+    wait_for_content("live", first)
     ssm.label_parameter_version(Name=path, Labels=["live"])
-    holds("live", second)
-    holds("later", put(ssm, flat))
+    wait_for_content("live", second)
+    wait_for_content("later", put(ssm, flat))
     assert "polling" not in agent.log.read_text()
 
 
-def test_watch_reports_parameters_beside_secrets_and_get_takes_the_name(node, sm, ssm, path, name, watch):
+def test_watch_reports_parameters_and_secrets_under_names_that_get_accepts(node, sm, ssm, path, name, watch):
     flat = new_level()
     running = watch(node, name, f"ssm:/{flat}", "--prefix", f"ssm:{path}")
     assert "there is no such parameter yet" in running.log.read_text()
@@ -138,7 +139,7 @@ def test_watch_reports_parameters_beside_secrets_and_get_takes_the_name(node, sm
     [event] = running.events(1)
     assert event.pop("time") and event == {
         "event": "changed", "name": f"ssm:{path}/deep/a", "arn": arn(node, f"{path}/deep/a"), "version_id": "1", "labels": {}}
-    assert typed(node, "secret", "get", event["name"]).stdout == value
+    assert run_command(node, "secret", "get", event["name"]).stdout == value
     for count, (change, expected) in enumerate([
         (lambda: ssm.label_parameter_version(Name=f"{path}/deep/a", Labels=["live"]), {"labels": {"live": "1"}}),
         (lambda: put(ssm, flat), {"name": f"ssm:{flat}"}),
@@ -150,13 +151,13 @@ def test_watch_reports_parameters_beside_secrets_and_get_takes_the_name(node, sm
     assert MARKER not in running.output.read_text()
 
 
-def test_commands_that_cannot_take_a_parameter_say_so(node):
-    assert "for a parameter, use 'aws ssm'" in typed(node, "secret", "delete", "ssm:/a").stderr
-    assert "only a whole parameter can be watched" in typed(node, "secret", "watch", "ssm:/a:1").stderr
+def test_unsupported_parameter_arguments_get_a_clear_error(node):
+    assert "for a parameter, use 'aws ssm'" in run_command(node, "secret", "delete", "ssm:/a").stderr
+    assert "only a whole parameter can be watched" in run_command(node, "secret", "watch", "ssm:/a:1").stderr
 
 
 @LONG
-def test_the_commands_of_the_page(node, tmp_path):
+def test_documented_commands_work(node, tmp_path):
     [block] = blocks("docs/use/parameters.md", "Parameters")
     variables = {name: text for name, text in node.client_environment().items() if name.startswith("AWS_")}
     printed = Terminal(tmp_path, **variables).run(block.replace("/prod/", new_path() + "/"))

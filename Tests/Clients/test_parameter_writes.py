@@ -1,4 +1,5 @@
-"""PutParameter, the deletions, labels, tags and policies of Parameter Store, with AWS's errors letter for letter."""
+"""Parameter Store writes: PutParameter, deletions, labels, tags and policies. Error messages must match AWS's exactly.
+"""
 from __future__ import annotations
 
 import json
@@ -12,7 +13,7 @@ import pytest
 from support.keys import outcome
 from support.marks import LONG
 from support.node import MARKER, Node, new_value
-from support.parameters import ByHand, User, arn, described, get, history, new_level, new_path, parameter_policy, put, statement, tag_list, tags
+from support.parameters import RawSSM, User, arn, described, get, history, new_level, new_path, parameter_policy, put, statement, tag_list, tags
 from support.refusals import refusal, too_long, too_short, violation
 from support.waiting import wait_for
 
@@ -23,9 +24,9 @@ BAD_NAME = (
     "Parameter name: can't be prefixed with \"ssm\" (case-insensitive). If formed as a path, it can consist of sub-paths divided by slash symbol; "
     "each sub-path can be formed as a mix of letters, numbers and the following 3 symbols .-_")
 RESERVED = "Parameter name: can't be prefixed with \"aws\" or \"ssm\" (case-insensitive)."
-LINK = " For more information, see https://docs.aws.amazon.com/systems-manager/latest/userguide/parameter-store-advanced-parameters.html"
-UNCHANGED = parameter_policy("NoChangeNotification", After="20", Unit="Days")
-EXPIRES = parameter_policy("Expiration", Timestamp="2099-01-01T00:00:00Z")
+AWS_DOCS_SUFFIX = " For more information, see https://docs.aws.amazon.com/systems-manager/latest/userguide/parameter-store-advanced-parameters.html"
+NO_CHANGE_POLICY = parameter_policy("NoChangeNotification", After="20", Unit="Days")
+EXPIRATION_POLICY = parameter_policy("Expiration", Timestamp="2099-01-01T00:00:00Z")
 TOO_MANY_POLICIES = "Number of policies attached to a parameter cannot exceed 10"
 MISMATCH = "ParameterPatternMismatchException"
 
@@ -45,7 +46,7 @@ def labels(ssm: Any, name: str) -> list[list[str]]:
 
 
 @pytest.mark.parametrize("kind", ["String", "StringList", "SecureString"])
-def test_a_value_comes_back_as_it_was_sent(node, ssm, name, kind):
+def test_value_round_trips_unchanged(node, ssm, name, kind):
     value = new_value(' , ,"ü😀\\\n')
     made = ssm.put_parameter(Name=name, Type=kind, Value=value)
     assert (made["Version"], made["Tier"]) == (1, "Standard")
@@ -54,7 +55,7 @@ def test_a_value_comes_back_as_it_was_sent(node, ssm, name, kind):
     assert found == {"Name": name, "Type": kind, "Value": value, "Version": 1, "ARN": arn(node, name), "DataType": "text"}
 
 
-def test_bad_names(ssm):
+def test_invalid_names_are_rejected(ssm):
     for name, code, text in [
         *((name, INVALID, BAD_NAME) for name in ["/a b/c", "/a/b$", "/a/ü", "/a//b", "/ssm/x"]),
         ("a/b", INVALID, "Parameter name must be a fully qualified name."),
@@ -69,7 +70,7 @@ def test_bad_names(ssm):
             put(ssm, name)
 
 
-def test_names_at_the_limits(node, ssm, name):
+def test_names_at_the_limits_are_accepted(node, ssm, name):
     longest = name + "x" * (1011 - len(arn(node, name)))
     for good in [name + "/aws/x", name + "/a" * 14, name + "/A.b-c_9", name + "/a.b-c_9", longest]:
         value = put(ssm, good)
@@ -81,16 +82,16 @@ def test_names_at_the_limits(node, ssm, name):
     assert get(ssm, name)["Value"] == value
 
 
-def test_an_arn_is_no_name_to_write_to(node, ssm, name):
+def test_writes_do_not_accept_an_arn_as_the_name(node, ssm, name):
     put(ssm, name)
-    whole = arn(node, name)
-    assert outcome(ssm.put_parameter, Name=whole, Value="x", Overwrite=True) != "ok"
-    assert outcome(ssm.label_parameter_version, Name=whole, Labels=["a"]) != "ok"
-    assert ssm.delete_parameters(Names=[whole])["InvalidParameters"] == [whole]
+    full_arn = arn(node, name)
+    assert outcome(ssm.put_parameter, Name=full_arn, Value="x", Overwrite=True) != "ok"
+    assert outcome(ssm.label_parameter_version, Name=full_arn, Labels=["a"]) != "ok"
+    assert ssm.delete_parameters(Names=[full_arn])["InvalidParameters"] == [full_arn]
     assert labels(ssm, name) == [[]]
 
 
-def test_a_refused_write_has_awss_text_and_quotes_no_value(ssm, name):
+def test_write_errors_match_aws_and_never_quote_the_value(ssm, name):
     advanced = {"Tier": "Advanced"}
     for members, code, text in [
         ({"Tags": tag_list(a="b"), "Overwrite": True}, INVALID,
@@ -103,16 +104,16 @@ def test_a_refused_write_has_awss_text_and_quotes_no_value(ssm, name):
          "Parameter value failed to satisfy constraint: Parameter value can't nest another parameter. Do not use \"{{}}\" in the value."),
         ({"Value": MARKER.ljust(4097)}, INVALID,
          "Standard tier parameters support a maximum parameter value of 4096 characters. To create a larger parameter value, upgrade the parameter "
-         "to use the advanced-parameter tier." + LINK),
+         "to use the advanced-parameter tier." + AWS_DOCS_SUFFIX),
         ({"Value": MARKER.ljust(8193), **advanced}, INVALID,
          "The specified parameter value is too large. Advanced-tier parameters support a maximum parameter value of 8192 characters."),
         ({"AllowedPattern": "pl41n"}, "ParameterPatternMismatchException", "Parameter value, cannot be validated against allowedPattern: pl41n"),
         ({"AllowedPattern": "(["}, "InvalidAllowedPatternException", "The syntax of the allowedPattern parameter is invalid."),
-        ({"Policies": json.dumps([UNCHANGED])}, INVALID,
+        ({"Policies": json.dumps([NO_CHANGE_POLICY])}, INVALID,
          "You can't assign parameter policies to a standard-parameter tier. You must upgrade the parameter to use the advanced-parameter tier."
-         + LINK),
+         + AWS_DOCS_SUFFIX),
         ({"Policies": json.dumps([parameter_policy("Nope")]), **advanced}, "InvalidPolicyTypeException", "Policy type Nope is not supported."),
-        ({"Policies": json.dumps([EXPIRES, parameter_policy("Expiration", Timestamp="2098-01-01T00:00:00Z")]), **advanced},
+        ({"Policies": json.dumps([EXPIRATION_POLICY, parameter_policy("Expiration", Timestamp="2098-01-01T00:00:00Z")]), **advanced},
          "IncompatiblePolicyException", "There can be only one expiration policy"),
         ({"Tags": [{"Key": "aws:mine", "Value": "x"}]}, INVALID, "Caller is an end user and not allowed to mutate system tags"),
         *((members, INVALID, None) for members in [
@@ -135,7 +136,7 @@ def test_a_refused_write_has_awss_text_and_quotes_no_value(ssm, name):
     assert outcome(ssm.get_parameter, Name=name) == "ParameterNotFound"
 
 
-def test_a_pattern_is_javas_and_cannot_run_for_ever(ssm, name):
+def test_allowed_pattern_uses_java_syntax_and_has_bounded_run_time(ssm, name):
     put(ssm, name, Value="abc1", AllowedPattern=r"^(?=.*\d)\p{Lower}+\d$")
     with refusal("ParameterPatternMismatchException"):
         put(ssm, name, Value="abcd")
@@ -151,7 +152,7 @@ def test_a_pattern_is_javas_and_cannot_run_for_ever(ssm, name):
     (r"^[\w-.]+$", "a-b.c", "a,b"), (r"[\p{Alnum}-_]+", "a-1_", "a.b"), (r"\p{IsAlphabetic}+", "é", "1"), (r"(?U)\w+", "é", "-"),
     ("([a-z0-9]|-){1,1024}", "ab", "aB"),
 ])
-def test_everyday_java_patterns(ssm, name, pattern, good, bad):
+def test_common_java_patterns_work(ssm, name, pattern, good, bad):
     put(ssm, name, Value=good, AllowedPattern=pattern)
     with refusal(MISMATCH):
         put(ssm, name, Value=bad)
@@ -170,7 +171,7 @@ def test_a_pattern_is_matched_against_each_item_of_a_list(ssm, name, pattern, go
     assert [one["Value"] for one in history(ssm, name)] == [good]
 
 
-def test_the_managed_key_of_parameters_is_accepted_by_any_name(node, ssm, name):
+def test_aws_managed_key_is_accepted_by_id_arn_or_alias_arn(node, ssm, name):
     key = node.client(service="kms").describe_key(KeyId="alias/aws/ssm")["KeyMetadata"]
     writer = User(node, statement("Allow", "PutParameter GetParameter"))
     for given in (key["KeyId"], key["Arn"], key["Arn"].split("key/")[0] + "alias/aws/ssm"):
@@ -184,7 +185,7 @@ def test_the_managed_key_of_parameters_is_accepted_by_any_name(node, ssm, name):
     ("ipv4-address", "192.0.2.1", "192.0.2.256"), ("ipv6-address", "2001:db8::1", "2001:::1"), ("url", "https://example.org/a", "no url"),
     ("json", '{"a": 1}', '{"a": }'), ("jsonc", '{"a": 1} // one', '{"a"'), ("aws:ec2:image", "ami-0123456789abcdef0", "image"),
 ])
-def test_a_data_type_is_checked_on_writing(ssm, name, kind, good, bad):
+def test_data_type_is_validated_on_write(ssm, name, kind, good, bad):
     put(ssm, name, Value=good, DataType=kind)
     with refusal(INVALID):
         put(ssm, name, Value=bad)
@@ -192,10 +193,10 @@ def test_a_data_type_is_checked_on_writing(ssm, name, kind, good, bad):
     assert (found["Value"], found["DataType"], found["Version"]) == (good, kind, 1)
 
 
-def test_an_overwrite_keeps_what_it_leaves_out(node, ssm, name):
+def test_overwrite_keeps_omitted_fields(node, ssm, name):
     key = node.client(service="kms").create_key()["KeyMetadata"]["KeyId"]
     first = {"Type": "SecureString", "Description": "d", "AllowedPattern": "[a-z]+", "KeyId": key, "Tier": "Advanced"}
-    ssm.put_parameter(Name=name, Value="a", Policies=json.dumps([UNCHANGED]), Tags=tag_list(k="v"), **first)
+    ssm.put_parameter(Name=name, Value="a", Policies=json.dumps([NO_CHANGE_POLICY]), Tags=tag_list(k="v"), **first)
     with refusal("ParameterAlreadyExists", "The parameter already exists. To overwrite this value, set the overwrite option in the request to true."):
         ssm.put_parameter(Name=name, Value="b", Type="SecureString")
     made = ssm.put_parameter(Name=name, Value="a", Overwrite=True)
@@ -209,7 +210,7 @@ def test_an_overwrite_keeps_what_it_leaves_out(node, ssm, name):
     assert [(one["Type"], one["Value"]) for one in history(ssm, name)] == [("SecureString", "a"), ("SecureString", "a"), ("StringList", "1,2")]
 
 
-def test_tiers(ssm, name):
+def test_tier_depends_on_size_and_policies_and_cannot_be_downgraded(ssm, name):
     def tier(leaf: str, value: str, **members: str) -> str:
         chosen = ssm.put_parameter(Name=f"{name}/{leaf}", Value=value, **{"Type": "String", **members})["Tier"]
         assert (get(ssm, f"{name}/{leaf}")["Value"], described(ssm, f"{name}/{leaf}")["Tier"]) == (value, chosen)
@@ -219,7 +220,7 @@ def test_tiers(ssm, name):
     assert tier("secure", "x" * 4096, Type="SecureString") == "Standard"
     assert tier("large", "x" * 4097, Tier="Intelligent-Tiering") == "Advanced"
     assert tier("largest", "€" * 8192, Tier="Advanced", Type="SecureString") == "Advanced"
-    assert tier("policy", "x", Tier="Intelligent-Tiering", Policies=json.dumps([UNCHANGED])) == "Advanced"
+    assert tier("policy", "x", Tier="Intelligent-Tiering", Policies=json.dumps([NO_CHANGE_POLICY])) == "Advanced"
     with refusal(
         INVALID,
         "This parameter uses the advanced-parameter tier. You can't downgrade a parameter from the advanced-parameter tier to the standard-parameter "
@@ -230,9 +231,9 @@ def test_tiers(ssm, name):
 
 
 @LONG
-def test_the_10001st_standard_parameter(own_node):
+def test_standard_tier_is_limited_to_10000_parameters(own_node):
     ssm = own_node.client(service="ssm")
-    ByHand(own_node).put_all([f"/many/{number}" for number in range(10_000)])
+    RawSSM(own_node).put_all([f"/many/{number}" for number in range(10_000)])
     with refusal(
         "ParameterLimitExceeded",
         "You have reached the maximum number of standard parameters for this AWS account and Region (10000). To add more parameters, either delete "
@@ -246,8 +247,8 @@ def test_the_10001st_standard_parameter(own_node):
     assert [outcome(ssm.put_parameter, Name=f"/room/{one}", Type="String", Value="x") for one in "abc"] == ["ok", "ok", "ParameterLimitExceeded"]
 
 
-def test_a_hundred_versions_are_kept_unless_the_oldest_has_a_label(node, ssm, name):
-    ByHand(node).put_all([name] * 100, Overwrite=True)
+def test_101st_version_drops_the_oldest_unless_it_is_labeled(node, ssm, name):
+    RawSSM(node).put_all([name] * 100, Overwrite=True)
     ssm.label_parameter_version(Name=name, ParameterVersion=1, Labels=["old"])
     with refusal(
         "ParameterMaxVersionLimitExceeded",
@@ -277,7 +278,7 @@ def test_racing_writers_get_versions_without_gaps(ssm, name):
     assert sorted(int(one["Value"]) for one in versions[1:]) == [number for number, result in results.items() if result == "ok"]
 
 
-def test_a_deletion_takes_everything_and_frees_the_name(ssm, name):
+def test_delete_removes_all_data_and_frees_the_name(ssm, name):
     put(ssm, name, Tags=tag_list(k="v"), Description="d")
     put(ssm, name)
     ssm.label_parameter_version(Name=name, Labels=["live"])
@@ -289,7 +290,7 @@ def test_a_deletion_takes_everything_and_frees_the_name(ssm, name):
     assert (get(ssm, name)["Version"], labels(ssm, name), tags(ssm, name), described(ssm, name).get("Description")) == (1, [[]], {}, None)
 
 
-def test_several_deletions(ssm, name):
+def test_delete_parameters_lists_deleted_and_invalid_names(ssm, name):
     for leaf in "ab":
         put(ssm, f"{name}/{leaf}")
     done = ssm.delete_parameters(Names=[f"{name}/b", "no name", f"{name}/none", f"{name}/a"])
@@ -316,7 +317,7 @@ def test_labels_move_and_do_not_follow_overwrites(ssm, name):
     assert labels(ssm, name) == [[], ["live"]]
 
 
-def test_refused_labels(ssm, name):
+def test_invalid_label_requests_are_rejected(ssm, name):
     calls = (ssm.label_parameter_version, ssm.unlabel_parameter_version)
     for call in calls:
         with refusal("ParameterNotFound", f"Parameter {name} not found."):
@@ -340,7 +341,7 @@ def test_refused_labels(ssm, name):
     assert labels(ssm, name) == [[*"abcdefgh", "i" * 100, "j"]]
 
 
-def test_tags(node, ssm):
+def test_tags_can_be_added_and_removed_within_limits(node, ssm):
     name = new_level()
 
     def add(given: list[dict], to: str = name) -> None:
@@ -369,7 +370,7 @@ def test_tags(node, ssm):
     assert (len(tags(ssm, name)), tags(ssm, name)["a"], get(ssm, name)["Version"]) == (50, "last", 1)
 
 
-def test_tags_are_found_by_a_path_without_its_first_slash(ssm, name):
+def test_tags_are_found_without_the_leading_slash(ssm, name):
     put(ssm, name, Tags=tag_list(k="v"))
     assert tags(ssm, name[1:]) == {"k": "v"}
 
@@ -383,7 +384,7 @@ def test_a_label_error_names_a_missing_parameter_as_it_was_sent(ssm):
 
 def test_an_expiration_notification_needs_an_expiration(ssm, name):
     reminder = parameter_policy("ExpirationNotification", Before="15", Unit="Days")
-    put(ssm, name, Tier="Advanced", Policies=json.dumps([EXPIRES, reminder]))
+    put(ssm, name, Tier="Advanced", Policies=json.dumps([EXPIRATION_POLICY, reminder]))
     for target in (name, f"{name}/new"):
         with refusal("IncompatiblePolicyException", "Expiration notification policies are missing expiration policy"):
             put(ssm, target, Tier="Advanced", Policies=json.dumps([reminder]))
@@ -392,13 +393,13 @@ def test_an_expiration_notification_needs_an_expiration(ssm, name):
     assert [len(one["Policies"]) for one in history(ssm, name)] == [2] and outcome(ssm.get_parameter, Name=f"{name}/new") == "ParameterNotFound"
 
 
-def test_policies_read_back_and_replace_each_other(ssm, name):
+def test_policies_are_returned_and_replaced_on_overwrite(ssm, name):
     before = parameter_policy("ExpirationNotification", Before="15", Unit="Days")
     put(ssm, name, Tier="Advanced", Policies=json.dumps([parameter_policy("Expiration", Timestamp="2099-01-01T00:00:00.000Z"), before], indent=2))
     expected = [
-        {"PolicyText": json.dumps(one, separators=(",", ":")), "PolicyType": one["Type"], "PolicyStatus": "Pending"} for one in (EXPIRES, before)]
+        {"PolicyText": json.dumps(one, separators=(",", ":")), "PolicyType": one["Type"], "PolicyStatus": "Pending"} for one in (EXPIRATION_POLICY, before)]
     assert described(ssm, name)["Policies"] == history(ssm, name)[0]["Policies"] == expected
-    put(ssm, name, Policies=json.dumps([UNCHANGED]))
+    put(ssm, name, Policies=json.dumps([NO_CHANGE_POLICY]))
     assert [one["PolicyType"] for one in described(ssm, name)["Policies"]] == ["NoChangeNotification"]
 
 

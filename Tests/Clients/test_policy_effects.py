@@ -1,4 +1,4 @@
-"""Nothing that restricts access is accepted and then ignored, and each limit on policies is named when it refuses one."""
+"""No access restriction is accepted and then ignored, and each error about a policy limit names that limit."""
 from __future__ import annotations
 
 import json
@@ -22,14 +22,14 @@ def deny(action: str, condition: dict) -> dict:
 
 
 @pytest.mark.parametrize(("header", "key"), [("User-Agent", "aws:UserAgent"), ("Referer", "aws:Referer")])
-def test_a_deny_on_a_header_holds_for_the_root(node, sm, secret, header, key):
+def test_deny_on_a_header_applies_to_root(node, sm, secret, header, key):
     sm.put_resource_policy(SecretId=secret["ARN"], ResourcePolicy=policy(deny(READ, {"StringEquals": {key: "browser"}})))
     statuses = [node.call("GetSecretValue", {"SecretId": secret["ARN"]}, unsigned=[(header, value)]).status for value in ("browser", "script")]
     assert statuses == [400, 200]
 
 
 @pytest.mark.parametrize("key", ["aws:CalledViaFirst", "aws:CalledViaLast"])
-def test_a_key_policy_can_deny_the_service_that_calls(node, sm, key):
+def test_key_policy_can_deny_the_calling_service(node, sm, key):
     kms_key = make_key(node, deny("kms:GenerateDataKey", {"StringEquals": {key: "secretsmanager.amazonaws.com"}}))
     assert outcome(node.client(service="kms").generate_data_key, KeyId=kms_key, NumberOfBytes=32) == "ok"
     assert outcome(sm.create_secret, Name=new_name(), SecretString=new_value(), KmsKeyId=kms_key) == "AccessDeniedException"
@@ -39,7 +39,7 @@ def test_a_key_policy_can_deny_the_service_that_calls(node, sm, key):
     {"DateGreaterThan": {"aws:CurrentTime": "2020-01-01T00:00:00Z"}}, {"StringLike": {"aws:RequestedRegion": "*"}},
     {"StringEquals": {"aws:ResourceTag/state": "retired"}},
 ])
-def test_a_deny_in_a_trust_policy_holds_for_a_service(node, condition):
+def test_deny_in_a_trust_policy_applies_to_a_service(node, condition):
     role = node.client(service="iam").create_role(
         RoleName=new_name(""), AssumeRolePolicyDocument=policy(TRUST, {**TRUST, "Effect": "Deny", "Condition": condition}),
         Tags=[{"Key": "state", "Value": "retired"}])
@@ -48,13 +48,13 @@ def test_a_deny_in_a_trust_policy_holds_for_a_service(node, condition):
 
 
 @pytest.mark.parametrize("member", [{"InvokedViaFunctionUrl": True}, {"FunctionUrlAuthType": "AWS_IAM"}, {"EventSourceToken": "token"}])
-def test_a_permission_is_not_made_wider_than_it_was_asked_for(node, member):
+def test_add_permission_rejects_unsupported_restrictions(node, member):
     function = register(node)
     with refusal("InvalidParameterValueException", containing=[*member]):
         node.client(service="lambda").add_permission(FunctionName=function, StatementId="s", Action="lambda:InvokeFunction", Principal="*", **member)
 
 
-def test_explain_names_condition_keys_that_no_request_has(node, secret):
+def test_explain_reports_condition_keys_that_are_never_set(node, secret):
     iam, name = node.client(service="iam"), new_name("")
     arn = iam.create_user(UserName=name)["User"]["Arn"]
     absent, present = ["aws:SourceIpp", "aws:SourceVpc", "gitlab.com:ref"], ["aws:SourceIp", "gitlab.com:sub", "kms:ViaService"]
@@ -72,7 +72,7 @@ def test_explain_names_condition_keys_that_no_request_has(node, secret):
     ([{"Condition": {"StringLike": {"aws:username": "a*" * 1025}}}], "2048 bytes"),
     ([{"Condition": {"NumericEquals": {f"aws:k{number}": [1] * 500 for number in range(9)}}}], "4096 JSON values"),
 ], ids=["statements", "values", "pattern", "all values"])
-def test_a_limit_on_policies_is_named(node, sm, secret, statements, limit):
+def test_error_names_the_exceeded_policy_limit(node, sm, secret, statements, limit):
     def document(**members: Any) -> str:
         return policy(*({"Effect": "Deny", "Action": "sts:AssumeRole", **members, **more} for more in statements))
 
@@ -87,7 +87,7 @@ def test_a_limit_on_policies_is_named(node, sm, secret, statements, limit):
         iam.create_role(RoleName=new_name(""), AssumeRolePolicyDocument=document(Principal={"AWS": ACCOUNT}))
 
 
-def test_the_limit_on_white_space_is_named(node):
+def test_error_names_the_size_limit_that_includes_whitespace(node):
     iam, name = node.client(service="iam"), new_name("")
     document = policy({"Effect": "Allow", "Action": READ, "Resource": "*"}) + " " * 100_000
     iam.create_user(UserName=name)
@@ -101,7 +101,7 @@ def test_the_limit_on_white_space_is_named(node):
         iam.create_policy_version(PolicyArn=arn, PolicyDocument=document)
 
 
-def test_the_limit_on_the_permissions_of_a_function_is_named(node):
+def test_error_names_the_limit_on_function_permissions(node):
     function, functions = register(node, FunctionName="many-permissions"), node.client(service="lambda")
     for number in range(99):
         functions.add_permission(FunctionName=function, StatementId=f"s{number}", Action="lambda:GetFunction", Principal="*")
@@ -110,8 +110,8 @@ def test_the_limit_on_the_permissions_of_a_function_is_named(node):
 
 
 @pytest.mark.parametrize(("mode", "sentence"), [("416", 'like "0640"'), ("420", 'like "0644"'), ("0666", "lets everybody change")])
-def test_the_agent_refuses_a_mode_that_was_rewritten_in_decimal_or_lets_everybody_write(tmp_path, mode, sentence):
-    # The file is read before the missing endpoint is noticed, so the agent never starts.
+def test_agent_rejects_decimal_and_world_writable_file_modes(tmp_path, mode, sentence):
+    # The agent reads its config file before it notices the missing endpoint, so it never starts.
     (tmp_path / "agent.yaml").write_text(f"secrets: [{{name: db, path: {tmp_path / 'db'}, mode: {mode}}}]\n")
     done = conclave("agent", "--config", tmp_path / "agent.yaml")
     assert done.returncode != 0 and sentence in done.stderr

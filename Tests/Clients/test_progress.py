@@ -1,4 +1,4 @@
-"""Long commands show a line of progress on a terminal, and nowhere else."""
+"""Long-running commands show a progress line, but only on a terminal."""
 from __future__ import annotations
 
 import json
@@ -15,7 +15,7 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("backups", "import", "audit", "kernel")
 
-ERASE = "\r\x1b[K"
+ERASE_LINE = "\r\x1b[K"
 
 
 class Screen:
@@ -33,21 +33,21 @@ class Screen:
 
 @contextmanager
 def on_a_terminal(node: Node, *arguments: object, term: str = "xterm") -> Iterator[tuple[subprocess.Popen, Screen]]:
-    """Standard error is the terminal, and standard output a pipe."""
-    ours, theirs = os.openpty()
+    """Starts a command with standard error on a pseudo-terminal and standard output on a pipe."""
+    controller, device = os.openpty()
     environment = {**node.client_environment(), "TERM": term}
     try:
-        with subprocess.Popen([executable(), *map(str, arguments)], env=environment, stdout=subprocess.PIPE, stderr=theirs, text=True) as process:
+        with subprocess.Popen([executable(), *map(str, arguments)], env=environment, stdout=subprocess.PIPE, stderr=device, text=True) as process:
             try:
-                yield process, Screen(ours)
+                yield process, Screen(controller)
             finally:
                 process.kill()
     finally:
-        os.close(ours)
-        os.close(theirs)
+        os.close(controller)
+        os.close(device)
 
 
-def shown(node: Node, *arguments: object, term: str = "xterm", status: int = 0) -> str:
+def terminal_output(node: Node, *arguments: object, term: str = "xterm", status: int = 0) -> str:
     with on_a_terminal(node, *arguments, term=term) as (process, screen):
         wait_for(lambda: screen.text is None or process.poll() is not None, 60, "the command to end")
         assert process.returncode == status, screen.text
@@ -63,23 +63,23 @@ def node(tmp_path_factory):
     node.end()
 
 
-def test_each_long_command_shows_a_line_and_erases_it(node, tmp_path):
-    here, snapshot, key = ("--data-dir", node.data), tmp_path / "snapshot", ("--seal-key-file", node.data / "seal.key")
+def test_each_long_command_shows_and_erases_a_progress_line(node, tmp_path):
+    data_dir, snapshot, key = ("--data-dir", node.data), tmp_path / "snapshot", ("--seal-key-file", node.data / "seal.key")
     (tmp_path / "secrets.json").write_text(json.dumps({"one": "1", "two": "2"}))
     for words, arguments in (
         ("Importing", ("import", "json", tmp_path / "secrets.json")),
-        ("Saving the snapshot", ("operator", "snapshot", "save", snapshot, *here)),
+        ("Saving the snapshot", ("operator", "snapshot", "save", snapshot, *data_dir)),
         ("Checking the snapshot", ("operator", "snapshot", "inspect", snapshot, *key)),
         ("Restoring the snapshot", ("operator", "snapshot", "restore", snapshot, "--data-dir", tmp_path / "restored", *key)),
-        ("Reading the snapshot", ("operator", "snapshot", "restore-secret", "one", "--from", snapshot, "--as", "back", *here)),
-        ("Key rotation", ("operator", "rotate-keys", *here)),
-        ("Verifying", ("audit", "verify", *here)),
+        ("Reading the snapshot", ("operator", "snapshot", "restore-secret", "one", "--from", snapshot, "--as", "back", *data_dir)),
+        ("Key rotation", ("operator", "rotate-keys", *data_dir)),
+        ("Verifying", ("audit", "verify", *data_dir)),
     ):
-        text = shown(node, *arguments)
-        assert words in text and text.endswith(ERASE) and "\n" not in text, arguments
+        text = terminal_output(node, *arguments)
+        assert words in text and text.endswith(ERASE_LINE) and "\n" not in text, arguments
 
 
-def test_the_line_goes_on_while_the_command_waits(node, tmp_path):
+def test_progress_updates_while_the_command_waits(node, tmp_path):
     (tmp_path / "secrets.json").write_text(json.dumps({"late": "1"}))
     os.kill(node.pid, signal.SIGSTOP)
     try:
@@ -89,16 +89,16 @@ def test_the_line_goes_on_while_the_command_waits(node, tmp_path):
         os.kill(node.pid, signal.SIGCONT)
 
 
-def test_an_error_has_its_line_to_itself(node, tmp_path):
+def test_progress_line_is_erased_before_an_error(node, tmp_path):
     snapshot = tmp_path / "snapshot"
-    shown(node, "operator", "snapshot", "save", snapshot, "--data-dir", node.data)
+    terminal_output(node, "operator", "snapshot", "save", snapshot, "--data-dir", node.data)
     snapshot.write_bytes(snapshot.read_bytes()[:-10])
-    text = shown(node, "operator", "snapshot", "inspect", snapshot, "--seal-key-file", node.data / "seal.key", status=1)
-    assert "Checking" in text and text.split(ERASE)[-1].startswith("Error: ")
+    text = terminal_output(node, "operator", "snapshot", "inspect", snapshot, "--seal-key-file", node.data / "seal.key", status=1)
+    assert "Checking" in text and text.split(ERASE_LINE)[-1].startswith("Error: ")
 
 
-def test_a_pipe_and_a_dumb_terminal_get_nothing(node, tmp_path):
+def test_no_progress_on_a_pipe_or_dumb_terminal(node, tmp_path):
     save = ("operator", "snapshot", "save", tmp_path / "snapshot", "--data-dir", node.data)
-    assert shown(node, *save, term="dumb") == ""
+    assert terminal_output(node, *save, term="dumb") == ""
     done = subprocess.run([executable(), *map(str, save)], env={**node.client_environment(), "TERM": "xterm"}, capture_output=True, timeout=60)
     assert (done.returncode, done.stderr) == (0, b"")

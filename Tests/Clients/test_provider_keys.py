@@ -1,4 +1,4 @@
-"""Nodes fetch the keys of the identity providers that the operator allows, and call nobody else."""
+"""Nodes fetch signing keys from the identity providers that the operator allows, and contact no other host."""
 from __future__ import annotations
 
 import json
@@ -30,12 +30,12 @@ pytestmark = pytest.mark.about("providers", "iam")
 DISCOVERY, KEYS = "/.well-known/openid-configuration", "/keys"
 AUDIENCE, SUBJECT = "conclave", "system:serviceaccount:default:app"
 ACCEPTED, REFUSED = "accepted", "InvalidIdentityToken"
-# Between two fetches that strangers can cause on one node.
-PAUSE_SECONDS = 5
+# Minimum interval between two fetches that unauthenticated requests can trigger on one node.
+FETCH_INTERVAL_SECONDS = 5
 
 
 class Issuer(Provider):
-    """Publishes `keys`, and signs with the last of them. `faults` answer in its place, by path."""
+    """A token issuer that publishes `keys` and signs with the last one. `faults` overrides the response for a path."""
 
     def __init__(self, folder: Path) -> None:
         super().__init__(folder)
@@ -65,8 +65,8 @@ class Issuer(Provider):
         return key.sign({"kid": key.id} if names_key else {}, {**usual, **claims})
 
 
-class Platform:
-    """An issuer that an account knows, and a role for its tokens."""
+class Federation:
+    """An issuer that is registered in an account as an OIDC provider, and a role that its tokens can assume."""
 
     def __init__(self, cluster: Cluster, issuer: Issuer) -> None:
         self.cluster, self.issuer = cluster, issuer
@@ -86,11 +86,13 @@ class Platform:
     def run(self, *arguments: object) -> Any:
         return conclave(*arguments, "--data-dir", self.cluster.nodes[0].data, "--format", "json")
 
+    # Runs a command that must succeed, and returns its parsed JSON output.
     def told(self, *arguments: object) -> dict:
         done = self.run(*arguments)
         assert done.returncode == 0, done.stderr
         return json.loads(done.stdout)
 
+    # Returns the arguments of `conclave provider allow` for this issuer.
     def allowing(self, *options: object) -> tuple:
         return "provider", "allow", self.issuer.url, "--ca-file", self.issuer.ca_file, *options
 
@@ -101,14 +103,14 @@ class Platform:
         return [one for one in self.told("provider", "list")["providers"] if one["issuer"] == self.issuer.url]
 
     def assume(self, token: str, node: int = 0) -> str:
-        """One attempt, without a retry."""
+        """Calls AssumeRoleWithWebIdentity once, without retries. Returns ACCEPTED or the error code."""
         try:
             self._clients[node].assume_role_with_web_identity(RoleArn=self.role, RoleSessionName="job", WebIdentityToken=token)
         except ClientError as error:
             return error.response["Error"]["Code"]
         return ACCEPTED
 
-    def everywhere(self, token: str) -> set:
+    def assume_on_all_nodes(self, token: str) -> set:
         with ThreadPoolExecutor(3) as pool:
             return set(pool.map(lambda node: self.assume(token, node), range(3)))
 
@@ -123,17 +125,17 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
 
 
 @pytest.fixture
-def platform(cluster: Cluster, tmp_path: Path) -> Iterator[Platform]:
+def platform(cluster: Cluster, tmp_path: Path) -> Iterator[Federation]:
     with Issuer(tmp_path) as issuer:
-        made = Platform(cluster, issuer)
+        made = Federation(cluster, issuer)
         yield made
-        # Before its port is free for somebody else.
+        # Remove the provider before the issuer's port can be reused.
         made.run("provider", "remove", issuer.url)
         cluster.nodes[0].client(service="iam").delete_open_id_connect_provider(OpenIDConnectProviderArn=made.arn)
 
 
 @pytest.fixture
-def other(tmp_path: Path) -> Iterator[Issuer]:
+def other_issuer(tmp_path: Path) -> Iterator[Issuer]:
     with Issuer(tmp_path) as issuer:
         yield issuer
 
@@ -144,21 +146,21 @@ def private_file(file: Path, text: str) -> Path:
     return file
 
 
-def test_only_an_allowed_issuer_is_called(platform):
+def test_only_an_allowed_issuer_is_contacted(platform):
     issuer = platform.issuer
-    assert platform.everywhere(issuer.token()) == {REFUSED} and not issuer.calls
-    told = platform.allow()
-    assert (told["hosts"], told["keys"], told["stale"]) == ([issuer.host], [issuer.keys[0].id], False) and platform.listed() == [told]
+    assert platform.assume_on_all_nodes(issuer.token()) == {REFUSED} and not issuer.calls
+    entry = platform.allow()
+    assert (entry["hosts"], entry["keys"], entry["stale"]) == ([issuer.host], [issuer.keys[0].id], False) and platform.listed() == [entry]
     assert issuer.keys[0].id in conclave("provider", "--data-dir", platform.cluster.nodes[1].data).stdout
-    assert platform.everywhere(issuer.token()) == {ACCEPTED}
+    assert platform.assume_on_all_nodes(issuer.token()) == {ACCEPTED}
     assert platform.assume(issuer.token(aud="somebody-else")) == REFUSED
     platform.told("provider", "remove", issuer.url + "/")
-    assert platform.everywhere(issuer.token()) == {REFUSED} and not platform.listed()
+    assert platform.assume_on_all_nodes(issuer.token()) == {REFUSED} and not platform.listed()
     assert issuer.calls == {DISCOVERY: 1, KEYS: 1} and issuer.authorizations == {None}
 
 
 @LONG
-def test_no_call_of_a_running_job_fails_when_the_provider_changes_its_keys(platform):
+def test_no_call_fails_while_the_provider_rotates_its_keys(platform):
     issuer, done, results = platform.issuer, threading.Event(), []
     platform.allow()
 
@@ -170,7 +172,7 @@ def test_no_call_of_a_running_job_fails_when_the_provider_changes_its_keys(platf
     with ThreadPoolExecutor(3) as pool:
         jobs = [pool.submit(job, node) for node in range(3)]
         try:
-            # The second change comes within the pause after the first one's fetch.
+            # The second key change falls within the minimum interval after the fetch for the first.
             for change in range(3):
                 if change:
                     issuer.keys = [issuer.keys[-1], SigningKey()]
@@ -189,7 +191,7 @@ def test_a_token_without_a_key_id_finds_the_new_key(platform):
     assert platform.assume(platform.issuer.token(names_key=False)) == ACCEPTED
 
 
-def test_forged_tokens_share_few_fetches_and_do_not_keep_a_new_key_out(platform):
+def test_forged_tokens_cause_few_fetches_and_do_not_block_a_new_key(platform):
     issuer = platform.issuer
     platform.allow()
     began = time.monotonic()
@@ -200,51 +202,51 @@ def test_forged_tokens_share_few_fetches_and_do_not_keep_a_new_key_out(platform)
         issuer.keys.append(SigningKey())
         assert platform.assume(issuer.token()) == ACCEPTED
     assert {one.result() for one in forged} == {REFUSED}
-    # One for the operator, one at once, and one after each pause.
-    assert 3 <= issuer.calls[KEYS] <= 2 + (time.monotonic() - began) // PAUSE_SECONDS
+    # One fetch for `provider allow`, one for the first forged token, and one after each interval.
+    assert 3 <= issuer.calls[KEYS] <= 2 + (time.monotonic() - began) // FETCH_INTERVAL_SECONDS
 
 
 @LONG
-def test_an_outage_stops_no_token_and_is_a_finding_and_a_withdrawn_key_stops_working(platform):
+def test_stored_keys_work_during_an_outage_until_the_provider_withdraws_them(platform):
     issuer, nodes = platform.issuer, platform.cluster.nodes
     old = issuer.token()
     platform.allow("--every", "1s")
     issuer.faults[KEYS] = lambda: json_reply({}, 503)
     assert "status 503" in wait_for_finding(nodes[0], "provider-keys-stale", issuer.url)["text"]
-    assert platform.everywhere(old) == {ACCEPTED}
+    assert platform.assume_on_all_nodes(old) == {ACCEPTED}
     assert metrics(platform.cluster.leader())['conclave_provider_fetches_total{result="failed"}'] > 0
 
     issuer.keys, issuer.faults = [SigningKey()], {}
     wait_for_no_finding(nodes[0], "provider-keys-stale", issuer.url)
     assert platform.listed()[0]["keys"] == [issuer.keys[0].id] and "failure" not in platform.listed()[0]
-    assert platform.everywhere(old) == {REFUSED}
+    assert platform.assume_on_all_nodes(old) == {REFUSED}
 
 
-def test_bad_answers_replace_no_key(platform, other):
+def test_bad_provider_responses_do_not_replace_stored_keys(platform, other_issuer):
     issuer = platform.issuer
     platform.allow()
     for path, reply, sentence in [
         (KEYS, (302, {"Location": issuer.url + "/moved"}, b""), "redirect"),
-        (DISCOVERY, (307, {"Location": other.url + DISCOVERY}, b""), "redirect"),
+        (DISCOVERY, (307, {"Location": other_issuer.url + DISCOVERY}, b""), "redirect"),
         (KEYS, (200, {}, b"<html>\xff\x1b[2J"), "not valid JSON"),
         (KEYS, json_reply({"keys": []}), "no key that tokens can be checked with"),
         (KEYS, json_reply({"keys": [{"kid": "a" * 9000, "kty": "OKP"}]}), "no key that tokens can be checked with"),
-        (KEYS, json_reply({**other.key_set, "more": "x" * 2_000_000}), "more than 256 KiB"),
-        (KEYS, json_reply(other.key_set, 500), "status 500"),
+        (KEYS, json_reply({**other_issuer.key_set, "more": "x" * 2_000_000}), "more than 256 KiB"),
+        (KEYS, json_reply(other_issuer.key_set, 500), "status 500"),
         (DISCOVERY, json_reply([]), "no JSON object"),
         (DISCOVERY, json_reply({"issuer": issuer.url}), "no 'jwks_uri'"),
         (DISCOVERY, json_reply({**issuer.document, "issuer": "\x1b[2J\nother"}), "names another issuer"),
-        (DISCOVERY, json_reply({**issuer.document, "jwks_uri": other.url + KEYS}), f"add --allow-host {other.host}"),
+        (DISCOVERY, json_reply({**issuer.document, "jwks_uri": other_issuer.url + KEYS}), f"add --allow-host {other_issuer.host}"),
         (DISCOVERY, json_reply({**issuer.document, "jwks_uri": f"http://{issuer.host}/moved"}), "not a URL like https://"),
     ]:
         issuer.faults = {path: lambda reply=reply: reply}
-        said = refusal(platform.run("provider", "refresh", issuer.url))
-        assert sentence in said and "\x1b" not in said and len(said) < 700
-    assert not other.calls and "/moved" not in issuer.calls
-    assert platform.everywhere(issuer.token()) == {ACCEPTED}
+        error = refusal(platform.run("provider", "refresh", issuer.url))
+        assert sentence in error and "\x1b" not in error and len(error) < 700
+    assert not other_issuer.calls and "/moved" not in issuer.calls
+    assert platform.assume_on_all_nodes(issuer.token()) == {ACCEPTED}
 
 
-def test_a_provider_that_hangs_delays_only_tokens_under_unknown_keys(platform):
+def test_hanging_provider_delays_only_tokens_with_unknown_keys(platform):
     issuer = platform.issuer
     platform.allow()
     issuer.faults[KEYS] = issuer.hang
@@ -255,83 +257,83 @@ def test_a_provider_that_hangs_delays_only_tokens_under_unknown_keys(platform):
     assert unknown.result() == "IDPCommunicationError" and "within 5 seconds" in refusal(refresh.result())
 
 
-def test_keys_on_another_host_need_that_host_allowed(platform, other, tmp_path):
+def test_keys_on_another_host_need_that_host_allowed(platform, other_issuer, tmp_path):
     issuer, both = platform.issuer, tmp_path / "both.pem"
-    issuer.document["jwks_uri"] = other.url + KEYS
-    both.write_text(issuer.ca_file.read_text() + other.ca_file.read_text())
-    assert f"add --allow-host {other.host}" in refusal(platform.run(*platform.allowing("--ca-file", both))) and not other.calls
-    assert platform.allow("--ca-file", both, "--allow-host", other.host)["keys"] == [other.keys[0].id]
-    assert platform.assume(issuer.token(other.keys[0])) == ACCEPTED
+    issuer.document["jwks_uri"] = other_issuer.url + KEYS
+    both.write_text(issuer.ca_file.read_text() + other_issuer.ca_file.read_text())
+    assert f"add --allow-host {other_issuer.host}" in refusal(platform.run(*platform.allowing("--ca-file", both))) and not other_issuer.calls
+    assert platform.allow("--ca-file", both, "--allow-host", other_issuer.host)["keys"] == [other_issuer.keys[0].id]
+    assert platform.assume(issuer.token(other_issuer.keys[0])) == ACCEPTED
 
 
-def test_a_mistake_of_the_operator_replaces_no_rule(platform, other, tmp_path):
+def test_invalid_provider_commands_leave_the_rule_unchanged(platform, other_issuer, tmp_path):
     issuer = platform.issuer
     before = platform.allow()
     for arguments, sentence in [
         (("provider", "allow", issuer.url), "give the provider's CA with --ca-file"),
-        (platform.allowing("--ca-file", other.ca_file), "certificate is not trusted"),
+        (platform.allowing("--ca-file", other_issuer.ca_file), "certificate is not trusted"),
         (platform.allowing("--ca-file", issuer.secret_file), "holds no PEM certificates"),
-        (platform.allowing("--allow-host", other.url), "--allow-host takes HOST or HOST:PORT"),
+        (platform.allowing("--allow-host", other_issuer.url), "--allow-host takes HOST or HOST:PORT"),
         (platform.allowing("--every", "2d"), "between 1m and 24h"),
         (platform.allowing("--token-file", "token"), "absolute path"),
         (platform.allowing("--token-file", tmp_path / "missing"), "No such file"),
         (platform.allowing("--token-file", private_file(tmp_path / "password", "not for providers")), "holds no JWT"),
         (("provider", "allow", f"http://{issuer.host}"), "the issuer must be a URL"),
-        (("provider", "refresh", other.url), "is not allowed"),
-        (("provider", "remove", other.url), "is not allowed"),
+        (("provider", "refresh", other_issuer.url), "is not allowed"),
+        (("provider", "remove", other_issuer.url), "is not allowed"),
     ]:
         assert sentence in refusal(platform.run(*arguments))
-    assert platform.listed() == [before] and issuer.authorizations == {None} and not other.calls
+    assert platform.listed() == [before] and issuer.authorizations == {None} and not other_issuer.calls
 
 
-def test_registered_keys_win_until_they_are_removed(platform, other, tmp_path):
+def test_registered_keys_override_fetched_keys_until_removed(platform, other_issuer, tmp_path):
     issuer, file = platform.issuer, tmp_path / "registered.jwks"
-    file.write_text(json.dumps(other.key_set))
+    file.write_text(json.dumps(other_issuer.key_set))
     platform.told("access", "provider-keys", platform.arn, file)
     assert platform.allow()["with_registered_keys"] == [platform.arn]
-    registered, fetched = issuer.token(other.keys[0]), issuer.token()
+    registered, fetched = issuer.token(other_issuer.keys[0]), issuer.token()
     assert (platform.assume(registered), platform.assume(fetched), issuer.calls[KEYS]) == (ACCEPTED, REFUSED, 1)
     assert platform.told("access", "provider-keys", platform.arn, "--remove") == {"provider": platform.arn, "keys": [], "keys_fetched": True}
     assert (platform.assume(registered), platform.assume(fetched)) == (REFUSED, ACCEPTED)
 
 
 @LONG
-def test_sign_in_allows_its_issuer_for_as_long_as_somebody_needs_it(platform, other):
+def test_sign_in_keeps_its_issuer_allowed_while_it_is_in_use(platform, other_issuer):
     issuer, node = platform.issuer, platform.cluster.nodes[0]
 
-    def enabling(provider: Issuer, *options: object) -> tuple:
+    def enable_arguments(provider: Issuer, *options: object) -> tuple:
         return "sign-in", "enable", "--issuer", provider.url, "--client-id", "c", "--public-client", "--public-url", node.endpoint, *options
 
     def allowed() -> list:
         return [one["issuer"] for one in platform.told("provider", "list")["providers"] if one["keys"]]
 
-    issuer.document["token_endpoint"] = other.url + "/token"
+    issuer.document["token_endpoint"] = other_issuer.url + "/token"
     try:
-        for provider in (other, issuer):
-            platform.told(*enabling(provider, "--ca-file", provider.ca_file, "--force"))
+        for provider in (other_issuer, issuer):
+            platform.told(*enable_arguments(provider, "--ca-file", provider.ca_file, "--force"))
             wait_for(lambda: allowed() == [provider.url], 30, "the leader's first fetch", every=0.3)  # noqa: B023 - used at once
-        assert f"--allow-host {other.host}" in wait_for_finding(node, "provider-not-allowed", "sign-in")["text"]
+        assert f"--allow-host {other_issuer.host}" in wait_for_finding(node, "provider-not-allowed", "sign-in")["text"]
     finally:
         platform.told("sign-in", "disable")
-    # The account has a provider of this issuer.
+    # The issuer stays allowed, because the account has an OIDC provider for it.
     assert not platform.listed()[0]["only_for_sign_in"] and platform.assume(issuer.token()) == ACCEPTED
     platform.allow("--keys-url", issuer.url + KEYS)
-    assert "skips discovery" in refusal(platform.run(*enabling(issuer)))
+    assert "skips discovery" in refusal(platform.run(*enable_arguments(issuer)))
 
 
 @LONG
-def test_stored_keys_outlast_a_restart_during_an_outage(platform):
+def test_stored_keys_survive_a_restart_during_an_outage(platform):
     issuer, node = platform.issuer, platform.cluster.nodes[2]
     platform.allow()
     issuer.faults[DISCOVERY] = lambda: json_reply({}, 503)
     node.kill()
     node.start(same_port=True)
-    assert platform.everywhere(issuer.token()) == {ACCEPTED}
+    assert platform.assume_on_all_nodes(issuer.token()) == {ACCEPTED}
 
 
 @LONG
-def test_a_pod_joins_by_a_key_that_the_members_fetch_with_a_token(make_node, tmp_path, request):
-    """The pod is called localhost, since a pod's name is the first label of its address."""
+def test_pod_joins_after_nodes_fetch_its_signing_key_with_a_bearer_token(make_node, tmp_path, request):
+    """The pod is named localhost, because a pod's name must be the first DNS label of its address."""
     first_port, pod_port = free_ports(2)
     first = make_node(peer_address=f"127.0.0.1:{first_port}").start()
     pod = Node(tmp_path / "pod", peer_address=f"127.0.0.1:{pod_port}")

@@ -1,4 +1,4 @@
-"""The README's commands work as printed, and all pages name only commands and flags that exist."""
+"""The README's commands work as printed, and the docs mention only commands and flags that exist."""
 from __future__ import annotations
 
 import json
@@ -22,14 +22,16 @@ SECONDS = 90
 
 @pytest.fixture
 def checkout(tmp_path: Path, dev_ports: None) -> Iterator[Terminal]:
-    """Looks like a checkout that has been built. It has no sources and no ./Tests/run, so nothing can build or test in it."""
+    """A directory that looks like a built checkout. It has no sources and no ./Tests/run, so the commands cannot start
+    a build or test run.
+    """
     venv = Path(sys.executable).parent.parent
     links = {"Cluster": REPOSITORY / "Cluster", "Tests/Clients": REPOSITORY / "Tests/Clients", ".venv": venv, ".build/release/conclave": executable()}
     for name, target in links.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).symlink_to(target)
     terminal = Terminal(tmp_path, CONCLAVE_BINARY=executable(), CONCLAVE_VENV=str(venv), CONCLAVE_STATE_DIR=str(tmp_path / ".conclave"))
-    # The README must put `conclave` on the path itself.
+    # The README's own commands must put `conclave` on the PATH.
     (terminal.programs / "conclave").unlink()
     try:
         yield terminal
@@ -48,21 +50,21 @@ def database() -> Iterator[Database]:
 def test_the_readme_works_from_top_to_bottom(checkout: Terminal, database: Database) -> None:
     headings = re.findall(r"^#+ (.+)", (REPOSITORY / "README.md").read_text(), re.MULTILINE)
     printed = [block for heading in headings for block in blocks("README.md", heading)]
-    # Tests/Deploy installs the package, and Tests/Kubernetes types the chart's commands.
-    start, _package, _chart, first_use, aws_clients, look, rotate, application, crash, regions, stop = printed
+    # The package and chart blocks are skipped here: Tests/Deploy and Tests/Kubernetes run them.
+    start, _package, _chart, first_use, aws_clients, audit_search, rotate, application, crash, regions, stop = printed
 
     up, tests = start.splitlines()
     assert tests.startswith("./Tests/run ")
     next_steps = checkout.run(up, seconds=170).partition("\nNext, ")[2].partition("\n")[2]
     assert next_steps.endswith("conclave status\n")
-    # In a subshell, since the README must set the variables itself.
+    # Run these in a subshell, so that the README's later commands must set the variables themselves.
     assert re.search("Hello from Conclave.*something to hide", checkout.run(f"({next_steps})"), flags=re.S)
     assert checkout.run(first_use).endswith("\ns3crets3cret\n")
     read = checkout.run(aws_clients)
     assert r'\"password\":\"s3cret\"' in read and '"password":"s3cret"' in read
-    assert "GetSecretValue" in checkout.run(look)
+    assert "GetSecretValue" in checkout.run(audit_search)
 
-    # The only change to what is printed: the test's own server has another port.
+    # The only deviation from the README: the test's PostgreSQL server listens on another port.
     assert rotate.count('"port":5432') == 1
     checkout.run(rotate.replace('"port":5432', f'"port":{database.port}'))
     wait_for(lambda: json.loads(checkout.run("conclave rotation show shop/app --format json"))["state"] == "idle", SECONDS, "the rotation", every=0.5)
@@ -81,6 +83,6 @@ def test_the_readme_works_from_top_to_bottom(checkout: Terminal, database: Datab
     assert not (checkout.directory / ".conclave").exists()
 
 
-def test_pages_and_help_name_only_commands_and_flags_that_exist() -> None:
+def test_docs_and_help_mention_only_existing_commands_and_flags() -> None:
     done = subprocess.run([sys.executable, "-B", REPOSITORY / "Tests/commands.py", executable()], capture_output=True, text=True, timeout=120)
     assert done.returncode == 0, done.stderr

@@ -1,4 +1,4 @@
-"""Secrets with replicas in another region: two clusters, paired by their operators, and boto3 (behaviour 3.15)."""
+"""Cross-region replication of secrets, tested with boto3 against two paired clusters (behaviour 3.15)."""
 from __future__ import annotations
 
 import contextlib
@@ -18,8 +18,8 @@ from support.refusals import refusal
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
 from support.release import previous
 from support.waiting import wait_for
-from test_import import take
-from test_status import on_a_terminal
+from test_import import run_import
+from test_status import run_in_terminal
 
 pytestmark = pytest.mark.about("replicas")
 
@@ -51,16 +51,16 @@ def value_of(client: Any, name: str) -> Any:
 
 
 @LONG
-def test_an_import_refuses_a_replica_also_in_a_dry_run(regions, home, name, value, tmp_path):
+def test_import_refuses_a_replica_even_in_a_dry_run(regions, home, name, value, tmp_path):
     home.create_secret(Name=name, SecretString=value, AddReplicaRegions=[{"Region": AWAY}])
     regions.wait_for_status(name, "InSync")
     (tmp_path / "file").write_text(json.dumps({name: new_value()}))
     for options in (["--dry-run"], []):
-        assert take(regions.away, "json", tmp_path / "file", "--overwrite", *options) == (
+        assert run_import(regions.away, "json", tmp_path / "file", "--overwrite", *options) == (
             1, {name: f"refused is a replica in this cluster; import it into its primary region, {HOME}"})
 
 
-def test_what_is_written_in_the_primary_is_read_in_the_replica(regions, home, away, name, value):
+def test_writes_to_the_primary_reach_the_replica(regions, home, away, name, value):
     made = home.create_secret(Name=name, SecretString=value, Description="d", Tags=[{"Key": "a", "Value": "b"}], AddReplicaRegions=[{"Region": AWAY}])
     assert made["ReplicationStatus"] == [{"Region": AWAY, "KmsKeyId": "alias/aws/secretsmanager", "Status": "InProgress"}]
     row = regions.wait_for_status(name, "InSync")
@@ -69,9 +69,9 @@ def test_what_is_written_in_the_primary_is_read_in_the_replica(regions, home, aw
     read = away.get_secret_value(SecretId=name)
     assert (read["SecretString"], read["VersionId"], read["VersionStages"]) == (value, made["VersionId"], ["AWSCURRENT"])
     assert read["ARN"] == made["ARN"].replace(HOME, AWAY) and f":{ACCOUNT}:" in read["ARN"]
-    there, here = away.describe_secret(SecretId=read["ARN"]), home.describe_secret(SecretId=name)
-    assert there["PrimaryRegion"] == here["PrimaryRegion"] == HOME and "ReplicationStatus" not in there
-    assert (there["Description"], there["Tags"], there["VersionIdsToStages"]) == (here["Description"], here["Tags"], here["VersionIdsToStages"])
+    replica, primary = away.describe_secret(SecretId=read["ARN"]), home.describe_secret(SecretId=name)
+    assert replica["PrimaryRegion"] == primary["PrimaryRegion"] == HOME and "ReplicationStatus" not in replica
+    assert (replica["Description"], replica["Tags"], replica["VersionIdsToStages"]) == (primary["Description"], primary["Tags"], primary["VersionIdsToStages"])
 
     policy = {"Version": "2012-10-17", "Statement": [
         {"Effect": "Allow", "Principal": {"AWS": f"arn:aws:iam::{ACCOUNT}:root"}, "Action": "secretsmanager:GetSecretValue", "Resource": "*"}]}
@@ -96,7 +96,7 @@ def test_the_primary_shows_when_a_replica_was_last_read(regions, home, away, nam
     assert regions.status(name)["Status"] == "InSync" and "LastAccessedDate" not in home.describe_secret(SecretId=name)
 
 
-def test_binary_and_long_values_arrive_as_they_are(regions, home, away, name):
+def test_large_binary_values_replicate_unchanged(regions, home, away, name):
     binary = bytes(range(256)) * 250
     home.create_secret(Name=name, SecretBinary=binary, AddReplicaRegions=[{"Region": AWAY}])
     for number in range(8):
@@ -121,7 +121,7 @@ def test_a_replica_is_read_only(regions, away, name, value):
 
 
 @LONG
-def test_a_cut_link_is_told_with_a_reason_and_nothing_is_lost(regions, home, away, name, value):
+def test_broken_link_is_reported_and_loses_no_changes(regions, home, away, name, value):
     regions.replicated(name, value)
     others = [new_name() for _ in range(5)]
     regions.cut()
@@ -147,7 +147,7 @@ def test_a_cut_link_is_told_with_a_reason_and_nothing_is_lost(regions, home, awa
 
 @LONG
 @pytest.mark.parametrize("which", ["home", "away"])
-def test_a_node_that_is_killed_goes_on_where_it_was(regions, home, away, which):
+def test_replication_resumes_after_a_node_is_killed(regions, home, away, which):
     values = {new_name(): new_value() for _ in range(20)}
     for number, (name, value) in enumerate(values.items()):
         home.create_secret(Name=name, SecretString=value, AddReplicaRegions=[{"Region": AWAY}])
@@ -160,7 +160,7 @@ def test_a_node_that_is_killed_goes_on_where_it_was(regions, home, away, which):
     assert {name: value_of(away, name) for name in values} == values
 
 
-def test_a_name_that_is_taken_there(regions, home, away, name, value):
+def test_name_conflict_fails_replication_unless_forced(regions, home, away, name, value):
     theirs = away.create_secret(Name=name, SecretString="theirs")
     home.create_secret(Name=name, SecretString=value, AddReplicaRegions=[{"Region": AWAY}])
     row = regions.wait_for_status(name, "Failed")
@@ -173,7 +173,7 @@ def test_a_name_that_is_taken_there(regions, home, away, name, value):
 
 
 @LONG
-def test_a_key_that_the_region_does_not_have(regions, home, away, name, value):
+def test_missing_kms_key_in_the_replica_region_fails_replication(regions, home, away, name, value):
     home.create_secret(Name=name, SecretString=value, AddReplicaRegions=[{"Region": AWAY, "KmsKeyId": "alias/own"}])
     row = regions.wait_for_status(name, "Failed")
     assert row["KmsKeyId"] == "alias/own" and f"Alias arn:aws:kms:{AWAY}:{ACCOUNT}:alias/own is not found." in row["StatusMessage"]
@@ -195,28 +195,28 @@ def new_key(node: Any) -> tuple[Any, str]:
     return node.client(service="kms"), make_key(node)
 
 
-def test_each_region_has_its_key_and_a_replica_waits_for_both(regions, home, away, name, value):
-    (kms_here, here), (kms_there, there) = new_key(regions.home), new_key(regions.away)
-    home.create_secret(Name=name, SecretString=value, KmsKeyId=here)
-    kms_here.disable_key(KeyId=here)
-    home.replicate_secret_to_regions(SecretId=name, AddReplicaRegions=[{"Region": AWAY, "KmsKeyId": there}])
+def test_replication_needs_the_kms_keys_of_both_regions_enabled(regions, home, away, name, value):
+    (home_kms, home_key), (away_kms, away_key) = new_key(regions.home), new_key(regions.away)
+    home.create_secret(Name=name, SecretString=value, KmsKeyId=home_key)
+    home_kms.disable_key(KeyId=home_key)
+    home.replicate_secret_to_regions(SecretId=name, AddReplicaRegions=[{"Region": AWAY, "KmsKeyId": away_key}])
     assert "can't decrypt the secret value" in regions.wait_for_status(name, "Failed")["StatusMessage"]
-    kms_here.enable_key(KeyId=here)
-    assert regions.wait_for_status(name, "InSync")["KmsKeyId"] == away.describe_secret(SecretId=name)["KmsKeyId"] == there
+    home_kms.enable_key(KeyId=home_key)
+    assert regions.wait_for_status(name, "InSync")["KmsKeyId"] == away.describe_secret(SecretId=name)["KmsKeyId"] == away_key
     assert value_of(away, name) == value
 
-    kms_there.disable_key(KeyId=there)
+    away_kms.disable_key(KeyId=away_key)
     with refusal("DecryptionFailure"):
         value_of(away, name)
     home.put_secret_value(SecretId=name, SecretString="newer")
-    assert f"{there} is disabled." in regions.wait_for_status(name, "Failed")["StatusMessage"]
-    kms_there.enable_key(KeyId=there)
+    assert f"{away_key} is disabled." in regions.wait_for_status(name, "Failed")["StatusMessage"]
+    away_kms.enable_key(KeyId=away_key)
     regions.wait_for_status(name, "InSync")
     assert value_of(away, name) == "newer"
 
 
 def test_all_versions_of_a_replica_move_to_its_new_key(regions, home, away, name):
-    """They are too long for one batch."""
+    """The versions are too large to fit in one replication batch."""
     values = {f"L{number}": str(number) * 60_000 for number in range(5)}
     regions.replicated(name, "first")
     for label, value in values.items():
@@ -235,7 +235,7 @@ def test_all_versions_of_a_replica_move_to_its_new_key(regions, home, away, name
     assert {label: away.get_secret_value(SecretId=name, VersionStage=label)["SecretString"] for label in values} == values
 
 
-def test_who_may_not_decrypt_a_secret_may_not_replicate_it(regions, home, name, value):
+def test_replicating_a_secret_needs_permission_to_decrypt_it(regions, home, name, value):
     home.create_secret(Name=name, SecretString=value, KmsKeyId=make_key(regions.home))
     somebody = user(regions.home, "secretsmanager:*").sm
     with refusal(*NOT_ALLOWED):
@@ -243,7 +243,7 @@ def test_who_may_not_decrypt_a_secret_may_not_replicate_it(regions, home, name, 
     assert regions.status(name) is None
 
 
-def test_a_secret_that_another_account_follows_is_not_overwritten(regions, home, away, name, value):
+def test_secret_with_a_cross_account_replica_is_not_overwritten(regions, home, away, name, value):
     other, primary = neighbour(regions.away), away.create_secret(Name=name, SecretString=value)["ARN"]
     key = other.kms.create_key(Policy=policy(let(other.arn, "kms:*"), let(ACCOUNT, "kms:Encrypt")))["KeyMetadata"]["Arn"]
     replica = other.sm.create_secret(Name=name, KmsKeyId=key, CrossAccountPrimaryARN=primary)["ARN"]
@@ -253,7 +253,7 @@ def test_a_secret_that_another_account_follows_is_not_overwritten(regions, home,
     assert value_of(away, name) == value
 
 
-def test_a_promoted_replica_goes_its_own_way(regions, home, away, name, value):
+def test_promoted_replica_becomes_independent(regions, home, away, name, value):
     made = regions.replicated(name, value)
     with refusal("InvalidParameterException", "Operation not permitted on a primary secret. Call must be made in replica secret's region."):
         home.stop_replication_to_replica(SecretId=name)
@@ -270,7 +270,7 @@ def test_a_promoted_replica_goes_its_own_way(regions, home, away, name, value):
 
 
 @LONG
-def test_a_region_that_was_lost_is_read_only_until_it_follows(regions, home, away, name, value):
+def test_former_primary_region_turns_read_only_and_follows_after_rejoin(regions, home, away, name, value):
     key = make_key(regions.home)
     kept = regions.replicated(new_name(), value, KmsKeyId=key)["Name"]
     regions.replicated(name, value, KmsKeyId=key)
@@ -291,7 +291,7 @@ def test_a_region_that_was_lost_is_read_only_until_it_follows(regions, home, awa
     assert finding["severity"] == "critical" and "This is plan" in follow(finding)
     assert f"conclave region rejoin {AWAY}" in wait_for_finding(regions.away, "region-not-rejoined", f"region {HOME}")["advice"]
     assert f"Run: conclave region rejoin {AWAY}" in regions.operate(regions.home, "list")
-    assert "\x1b[31mrejoin\x1b[0m" in on_a_terminal("region", "list", "--data-dir", regions.home.data, TERM="xterm", NO_COLOR="")
+    assert "\x1b[31mrejoin\x1b[0m" in run_in_terminal("region", "list", "--data-dir", regions.home.data, TERM="xterm", NO_COLOR="")
     plan = json.loads(regions.operate(regions.home, "rejoin", AWAY, "--format", "json"))
     assert [row["lost_versions"] for row in plan["secrets"] if row["name"] == name] == [[late]]
     regions.wait_until_delivered(regions.away)
@@ -309,27 +309,27 @@ def test_a_region_that_was_lost_is_read_only_until_it_follows(regions, home, awa
     assert not regions.ask(regions.home, "list")["regions"][0]["needs_rejoin"]
 
 
-def test_replicas_are_deleted_before_their_primary(regions, home, away, name, value):
+def test_replicas_must_be_removed_before_their_primary_is_deleted(regions, home, away, name, value):
     made = regions.replicated(name, value)
     for options in ({}, {"ForceDeleteWithoutRecovery": True}):
         with refusal("InvalidParameterException", f"You can't delete secret {made['ARN']} that still has replica regions [{AWAY}]."):
             home.delete_secret(SecretId=name, **options)
-    # As Terraform does it: one call behind the other.
+    # Terraform makes these two calls back to back, without waiting in between.
     assert home.remove_regions_from_replication(SecretId=name, RemoveReplicaRegions=[AWAY])["ReplicationStatus"] == []
     home.delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
     wait_for(lambda: value_of(away, name) is None, ARRIVES_SECONDS, "the replica to go")
 
 
-def test_no_value_is_on_a_disk(regions, name):
+def test_no_plaintext_value_is_written_to_disk(regions, name):
     value = new_value()
     regions.replicated(name, value)
     for path in regions.directory.rglob("*"):
-        # A node renames and compresses the files of its audit trail.
+        # A file may vanish during the scan, since nodes rename and compress their audit files.
         with contextlib.suppress(FileNotFoundError):
             assert not path.is_file() or value.encode() not in path.read_bytes(), f"a secret value is in {path}"
 
 
-def test_a_region_that_is_restored_catches_up_and_deletes_nothing(regions, home, away, tmp_path):
+def test_restored_region_catches_up_and_deletes_nothing(regions, home, away, tmp_path):
     same, changed, removed, moved, added = (new_name() for _ in range(5))
     for name in (same, changed, removed, moved):
         regions.replicated(name, "old")
@@ -338,7 +338,7 @@ def test_a_region_that_is_restored_catches_up_and_deletes_nothing(regions, home,
     home.remove_regions_from_replication(SecretId=removed, RemoveReplicaRegions=[AWAY])
     regions.replicated(added, "new")
     wait_for(lambda: value_of(away, removed) is None, ARRIVES_SECONDS, "the replica to go")
-    # The snapshot has the last copy of this one.
+    # After these calls, the snapshot holds the only copy of the secret `moved`.
     away.stop_replication_to_replica(SecretId=moved)
     wait_for(lambda: regions.status(moved) is None, ARRIVES_SECONDS, "the primary to hear of the promotion")
     home.delete_secret(SecretId=moved, ForceDeleteWithoutRecovery=True)
@@ -358,7 +358,7 @@ def test_a_region_that_is_restored_catches_up_and_deletes_nothing(regions, home,
     wait_for(lambda: {name: value_of(away, name) for name in expected} == expected, 60, "the replicas to be as their primaries")
 
 
-def test_a_region_of_the_last_release_is_understood(tmp_path, value):
+def test_replication_works_with_a_region_on_an_older_release(tmp_path, value):
     regions = Regions(tmp_path, away_binary=previous("--0.8"))
     try:
         new, old = regions.home.client(), regions.away.client()

@@ -1,4 +1,6 @@
-"""The commands that only look, from another machine: over the API, under rights of their own, within the caller's account."""
+"""Read-only admin commands run from another machine: they use the API, need their own permissions, and see only the
+caller's account.
+"""
 from __future__ import annotations
 
 import base64
@@ -12,7 +14,7 @@ import pytest
 from support.audit import awaited, records
 from support.cluster import Cluster
 from support.identities import as_somebody, document
-from support.keys import Somebody, let, neighbour, user
+from support.keys import Identity, let, neighbour, user
 from support.marks import LONG
 from support.node import ACCOUNT, Node, new_value, with_options
 from support.operator import conclave, refusal
@@ -21,14 +23,14 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("audit")
 
-AUDITOR = "arn:aws:iam::aws:policy/ConclaveAuditor"
-READS = ("--action", "GetSecretValue")
-EXPLAIN = ("access", "explain", "--principal", "ann", *READS, "--resource", "prod/payments/db")
-RIGHTS = {
+AUDITOR_POLICY = "arn:aws:iam::aws:policy/ConclaveAuditor"
+READ_FILTER = ("--action", "GetSecretValue")
+EXPLAIN = ("access", "explain", "--principal", "ann", *READ_FILTER, "--resource", "prod/payments/db")
+ACTION_BY_COMMAND = {
     ("status",): "GetStatus",
     ("cluster", "status"): "GetClusterStatus",
-    ("audit", "search", *READS): "SearchAuditRecords",
-    ("audit", "export", *READS): "SearchAuditRecords",
+    ("audit", "search", *READ_FILTER): "SearchAuditRecords",
+    ("audit", "export", *READ_FILTER): "SearchAuditRecords",
     ("audit", "verify"): "VerifyAuditTrail",
     ("audit", "cost"): "GetAuditCost",
     ("secret", "usage"): "GetSecretUsage",
@@ -39,52 +41,54 @@ RIGHTS = {
 }
 
 
-def laptop(node: Node, who: Somebody) -> dict:
+def remote_environment(node: Node, who: Identity) -> dict:
     return {
         "AWS_ENDPOINT_URL": node.endpoint, "AWS_CA_BUNDLE": node.ca_file, "AWS_REGION": node.region,
         "AWS_ACCESS_KEY_ID": who.credentials["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": who.credentials["SecretAccessKey"]}
 
 
-def remote(node: Node, who: Somebody, *arguments: object) -> subprocess.CompletedProcess:
-    return conclave(*arguments, **laptop(node, who))
+def remote(node: Node, who: Identity, *arguments: object) -> subprocess.CompletedProcess:
+    return conclave(*arguments, **remote_environment(node, who))
 
 
 def local(node: Node, *arguments: object) -> subprocess.CompletedProcess:
     return conclave(*arguments, "--data-dir", node.data)
 
 
-def lines(done: subprocess.CompletedProcess) -> list[dict]:
+def json_lines(done: subprocess.CompletedProcess) -> list[dict]:
     assert done.returncode == 0, done.stdout + done.stderr
     return [json.loads(line) for line in done.stdout.splitlines()]
 
 
-def call(node: Node, who: Somebody, operation: str, members: dict):
+def call(node: Node, who: Identity, operation: str, members: dict):
     key = who.credentials
     by = with_options(node.signer, service="conclave", access_key_id=key["AccessKeyId"], secret_access_key=key["SecretAccessKey"])
     return node.call(None, members, by=by, signed=[("X-Amz-Target", f"Conclave.{operation}")])
 
 
-def named(node: Node, name: str, *actions: str, of: Somebody | None = None) -> Somebody:
-    """With these actions, or else with the auditors' policy alone."""
+def create_named_user(node: Node, name: str, *actions: str, of: Identity | None = None) -> Identity:
+    """Creates a user who is allowed these actions. Without actions, the user gets only the auditor policy."""
     iam = as_somebody(node, of.credentials, "iam") if of else node.client(service="iam")
     arn = iam.create_user(UserName=name, Path="/people/")["User"]["Arn"]
     if actions:
         iam.put_user_policy(UserName=name, PolicyName=f"work-of-{name}", PolicyDocument=document(list(actions), Resource="*"))
     else:
-        iam.attach_user_policy(UserName=name, PolicyArn=AUDITOR)
-    return Somebody(node, arn, iam.create_access_key(UserName=name)["AccessKey"])
+        iam.attach_user_policy(UserName=name, PolicyArn=AUDITOR_POLICY)
+    return Identity(node, arn, iam.create_access_key(UserName=name)["AccessKey"])
 
 
 @pytest.fixture(scope="module")
 def world(tmp_path_factory):
-    """Three nodes. The first account is the cluster's; the second shares a secret with it, and has an auditor of its own."""
+    """A three-node cluster with two accounts. The first is the cluster account. The second shares a secret with it, and
+    has its own auditor.
+    """
     shared = tmp_path_factory.mktemp("snapshots")
     cluster = Cluster(tmp_path_factory.mktemp("remote"), options=["--snapshot-directory", str(shared)])
     try:
         node = cluster.start().nodes[0]
         sm, iam, value = node.client(), node.client(service="iam"), new_value()
         arns = {name: sm.create_secret(Name=name, SecretString=value)["ARN"] for name in ("prod/payments/db", "prod/payments/api", "prod/web")}
-        ann, auditor = named(node, "Ann", "secretsmanager:*", "kms:Decrypt", "sts:AssumeRole"), named(node, "auditor")
+        ann, auditor = create_named_user(node, "Ann", "secretsmanager:*", "kms:Decrypt", "sts:AssumeRole"), create_named_user(node, "auditor")
         role = iam.create_role(RoleName="Deployer", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT}))["Role"]["Arn"]
         iam.put_role_policy(RoleName="Deployer", PolicyName="read", PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"))
         session = as_somebody(node, ann.credentials, "sts").assume_role(RoleArn=role, RoleSessionName="job")["Credentials"]
@@ -98,25 +102,25 @@ def world(tmp_path_factory):
         theirs = other.sm.create_secret(Name="theirs", SecretString=new_value(), KmsKeyId=key)["ARN"]
         sharing = document("secretsmanager:GetSecretValue", Principal={"AWS": ACCOUNT}, Resource="*")
         other.sm.put_resource_policy(SecretId=theirs, ResourcePolicy=sharing)
-        # One record with the secrets of both accounts.
+        # This call writes one audit record that names secrets of both accounts.
         assert len(ann.sm.batch_get_secret_value(SecretIdList=[theirs, arns["prod/web"]])["SecretValues"]) == 2
         assert local(node, "cluster", "account", "set", ACCOUNT).returncode == 0
         assert local(node, "operator", "snapshot", "schedule", "--every", "1d").returncode == 0
         wait_for(lambda: list(shared.glob("*.snapshot")), 30, "a snapshot")
         yield SimpleNamespace(
             cluster=cluster, node=node, arns=arns, value=value, ann=ann, auditor=auditor, other=other, theirs=theirs, shared=shared,
-            tenant=named(node, "tenant", of=other))
+            tenant=create_named_user(node, "tenant", of=other))
     finally:
         cluster.end()
 
 
-def test_an_auditor_finds_who_read_a_secret_and_reads_no_value(world):
+def test_auditor_sees_who_read_a_secret_but_cannot_read_values(world):
     node, auditor = world.cluster.nodes[2], world.auditor
     done = remote(node, auditor, "audit", "search", "--secret", "prod/payments/*", "--action", "get-secret-value", "--since", "yesterday")
     assert done.returncode == 0, done.stderr
     rows = [line.split() for line in done.stdout.splitlines()[1:]]
     assert [(row[2], row[-1]) for row in rows] == [(world.ann.arn, "prod/payments/db"), (world.ann.arn, "prod/payments/api")]
-    [use] = lines(remote(node, auditor, "secret", "usage", "prod/payments/db", "--format", "json"))[0]["secrets"]
+    [use] = json_lines(remote(node, auditor, "secret", "usage", "prod/payments/db", "--format", "json"))[0]["secrets"]
     assert use["readers"] == [world.ann.arn]
     parameters = as_somebody(node, auditor.credentials, "ssm")
     node.client(service="ssm").put_parameter(Name="/prod/host", Type="String", Value=world.value)
@@ -133,21 +137,21 @@ def test_an_auditor_finds_who_read_a_secret_and_reads_no_value(world):
         with pytest.raises(Exception, match="AccessDenied"):
             attempt()
     assert world.value not in remote(node, auditor, "audit", "export").stdout
-    asked = records(node, "--action", "SearchAuditRecords", "--principal", "auditor")[0]
-    assert (asked["requestParameters"]["secret"], asked["readOnly"]) == ("prod/payments/*", True)
+    search_record = records(node, "--action", "SearchAuditRecords", "--principal", "auditor")[0]
+    assert (search_record["requestParameters"]["secret"], search_record["readOnly"]) == ("prod/payments/*", True)
 
 
 @LONG
-@pytest.mark.parametrize("command", RIGHTS, ids=lambda command: " ".join(command[:3]))
-def test_a_command_needs_its_right_and_gives_the_same_over_both_ways(world, command):
-    node, right = world.node, f"conclave:{RIGHTS[command]}"
-    others = {f"conclave:{name}" for name in RIGHTS.values()} - {right}
-    said = refusal(remote(node, user(node, *others, "cloudtrail:*", "conclave:DescribeCluster"), *command))
-    assert f"not authorized to perform: {right}" in said
+@pytest.mark.parametrize("command", ACTION_BY_COMMAND, ids=lambda command: " ".join(command[:3]))
+def test_command_needs_its_permission_and_matches_the_local_output(world, command):
+    node, right = world.node, f"conclave:{ACTION_BY_COMMAND[command]}"
+    others = {f"conclave:{name}" for name in ACTION_BY_COMMAND.values()} - {right}
+    error = refusal(remote(node, user(node, *others, "cloudtrail:*", "conclave:DescribeCluster"), *command))
+    assert f"not authorized to perform: {right}" in error
     entitled = user(node, right, *(["secretsmanager:DescribeSecret"] if "who-can" in command else []))
 
-    def lasting(done: subprocess.CompletedProcess):
-        """Without the numbers that each call moves on."""
+    def stable_output(done: subprocess.CompletedProcess):
+        """Returns the result without the counters that change with every call."""
         assert done.stdout, done.stderr
         if command[-1] == "verify":
             return done.returncode, [(row["node"], row["state"], row["first_record"]) for row in json.loads(done.stdout)["nodes"]]
@@ -155,15 +159,15 @@ def test_a_command_needs_its_right_and_gives_the_same_over_both_ways(world, comm
             return done.returncode, [(row["id"], row["role"], sorted(row)) for row in json.loads(done.stdout)["nodes"]]
         return done.returncode, done.stdout.replace(f"--data-dir {node.data}", "--data-dir DIRECTORY"), done.stderr
 
-    # The text is made from the same answer.
+    # Comparing JSON is enough, since the text output is rendered from the same answer.
     arguments = (*command, "--format", "json")
-    wait_for(lambda: lasting(remote(node, entitled, *arguments)) == lasting(local(node, *arguments)), 20, "the same over both ways")
+    wait_for(lambda: stable_output(remote(node, entitled, *arguments)) == stable_output(local(node, *arguments)), 20, "the same over both ways")
 
 
 @LONG
-def test_searches_as_people_type_them(world):
+def test_audit_search_accepts_patterns_and_informal_names(world):
     def found(*options: str) -> list[str]:
-        return [record["requestParameters"]["secretId"] for record in records(world.node, *READS, "--outcome", "ok", *options)]
+        return [record["requestParameters"]["secretId"] for record in records(world.node, *READ_FILTER, "--outcome", "ok", *options)]
 
     everything = list(world.arns)
     assert found("--secret", "prod/*/??") == found("--secret", world.node.arn("*/db")) == everything[:1]
@@ -178,26 +182,26 @@ def test_searches_as_people_type_them(world):
     assert records(world.node, "--action", "setclusteraccount", "--since", "Yesterday")[0]["additionalEventData"]["account"] == ACCOUNT
     assert "not a time" in refusal(local(world.node, "audit", "search", "--since", "tomorrow"))
     assert "too long" in refusal(local(world.node, "audit", "search", "--secret", "*" * 300))
-    uses = lines(local(world.node, "secret", "usage", "prod/payments/*", "--format", "json"))[0]["secrets"]
+    uses = json_lines(local(world.node, "secret", "usage", "prod/payments/*", "--format", "json"))[0]["secrets"]
     assert [use["name"] for use in uses] == sorted(everything[:2])
 
 
-def test_pages_have_each_record_once_and_their_tokens_tell_nothing(world):
+def test_pagination_returns_each_record_once_with_opaque_tokens(world):
     for order in ("oldest", "newest"):
-        question, found = {"action": "GetSecretValue", "order": order, "limit": 1}, []
-        page = json.loads(call(world.node, world.auditor, "SearchAuditRecords", question).body)
+        query, found = {"action": "GetSecretValue", "order": order, "limit": 1}, []
+        page = json.loads(call(world.node, world.auditor, "SearchAuditRecords", query).body)
         token = page["next_token"]
         while True:
             found += [record["event_id"] for record in page["records"]]
             if "next_token" not in page:
                 break
-            # Any node takes any node's token.
-            more = {**question, "next_token": page["next_token"]}
+            # Every node accepts a token that another node issued.
+            more = {**query, "next_token": page["next_token"]}
             page = json.loads(call(world.cluster.nodes[len(found) % 3], world.auditor, "SearchAuditRecords", more).body)
-        assert found[::1 if order == "oldest" else -1] == [record["eventID"] for record in records(world.node, *READS)]
+        assert found[::1 if order == "oldest" else -1] == [record["eventID"] for record in records(world.node, *READ_FILTER)]
     assert b"positions" not in base64.b64decode(token)
     for who, members, code in (
-        (world.tenant, {**question, "next_token": token}, "InvalidNextToken"), (world.auditor, {"next_token": token}, "InvalidNextToken"),
+        (world.tenant, {**query, "next_token": token}, "InvalidNextToken"), (world.auditor, {"next_token": token}, "InvalidNextToken"),
         (world.auditor, {"Secret": "x"}, "no member 'Secret'"), (world.auditor, {"limit": "1"}, "ValidationException"),
         (world.auditor, {"limit": 0}, "InvalidRequest"), (world.auditor, {"secret": "a" * 20_000}, "ValidationException"),
     ):
@@ -205,75 +209,76 @@ def test_pages_have_each_record_once_and_their_tokens_tell_nothing(world):
         assert answer.status == 400 and code.encode() in answer.body, answer.body
 
 
-def test_tail_follows_and_does_not_feed_on_its_own_records(world, tmp_path):
-    shown, node = tmp_path / "shown", world.node
+def test_audit_tail_follows_without_looping_on_its_own_records(world, tmp_path):
+    output, node = tmp_path / "shown", world.node
     follower = user(node, "conclave:SearchAuditRecords")
-    environment = {**node.client_environment(), **laptop(node, follower)}
-    with shown.open("w") as file, subprocess.Popen([node.binary, "audit", "tail"], stdout=file, env=environment) as tail:
+    environment = {**node.client_environment(), **remote_environment(node, follower)}
+    with output.open("w") as file, subprocess.Popen([node.binary, "audit", "tail"], stdout=file, env=environment) as tail:
         try:
-            wait_for(lambda: len(shown.read_text().splitlines()) >= 10, 30, "the last ten records")
+            wait_for(lambda: len(output.read_text().splitlines()) >= 10, 30, "the last ten records")
             world.cluster.nodes[1].client().get_random_password()
-            wait_for(lambda: "GetRandomPassword" in shown.read_text(), 30, "the new record")
+            wait_for(lambda: "GetRandomPassword" in output.read_text(), 30, "the new record")
         finally:
             tail.terminate()
-    assert shown.read_text().count("GetRandomPassword") == 1
-    question = {"order": "follow", "principal": follower.arn}
-    pages = [json.loads(call(node, follower, "SearchAuditRecords", question).body)]
+    assert output.read_text().count("GetRandomPassword") == 1
+    query = {"order": "follow", "principal": follower.arn}
+    pages = [json.loads(call(node, follower, "SearchAuditRecords", query).body)]
     for _ in range(3):
-        pages.append(json.loads(call(node, follower, "SearchAuditRecords", {**question, "next_token": pages[-1]["next_token"]}).body))
+        pages.append(json.loads(call(node, follower, "SearchAuditRecords", {**query, "next_token": pages[-1]["next_token"]}).body))
     assert [len(page["records"]) for page in pages] == [0, 1, 0, 0]
 
 
 def test_a_second_account_sees_nothing_of_the_first(world):
     node, tenant, number = world.node, world.tenant, world.other.arn.split(":")[4]
-    shown = {}
+    reports = {}
     for command in ("status", "cluster status", "region list", "secret usage", "audit cost", "audit verify", "audit export"):
         done = remote(node, tenant, *command.split(), "--format", "json")
-        shown[command] = lines(done)[0]
+        reports[command] = json_lines(done)[0]
         for word in ("prod/", "Ann", "Deployer", "auditor", "state_hash", "_record", '"conclave":{', str(node.data)):
             assert word not in done.stdout + done.stderr, (command, word)
 
     def export(*options: str) -> list[dict]:
-        return lines(remote(node, tenant, "audit", "export", *options))
+        return json_lines(remote(node, tenant, "audit", "export", *options))
 
     [read] = export("--action", "BatchGetSecretValue", "--secret", "th*")
     events = as_somebody(node, tenant.credentials, "cloudtrail").lookup_events(
         LookupAttributes=[{"AttributeKey": "EventName", "AttributeValue": "BatchGetSecretValue"}])["Events"]
     assert [read] == [json.loads(event["CloudTrailEvent"]) for event in events] and read["userIdentity"]["type"] == "AWSAccount"
-    # What a record hides does not find it.
+    # Filters must not match the fields that are redacted for this account.
     assert export("--secret", "prod/*") == export("--secret", "prod/web") == []
     assert export("--principal", "ann") == export("--principal", world.ann.arn) == []
     table = remote(node, tenant, "audit", "search", "--action", "BatchGetSecretValue").stdout.splitlines()[1].split()
     assert table[1:] == ["-", "account", ACCOUNT, "127.0.0.1", "BatchGetSecretValue", "ok", "theirs"]
-    [use] = shown["secret usage"]["secrets"]
+    [use] = reports["secret usage"]["secrets"]
     assert (use["arn"], use["readers"]) == (world.theirs, [f"arn:aws:iam::{ACCOUNT}:root"])
-    assert {row["account"] for row in shown["audit cost"]["months"]} == {number}
-    assert {row["state"] for row in shown["audit verify"]["nodes"]} == {"intact"}
-    report = shown["status"]
+    assert {row["account"] for row in reports["audit cost"]["months"]} == {number}
+    assert {row["state"] for row in reports["audit verify"]["nodes"]} == {"intact"}
+    report = reports["status"]
     assert "cluster" not in report and report["findings"] == [] and "cluster account set" in report["notice"]
     assert "cluster account set" in refusal(remote(node, tenant, "operator", "snapshot", "list"))
-    assert all(b"cluster account set" in call(node, tenant, look, {}).body for look in ("DescribeBackups", "ListSeals"))
+    assert all(b"cluster account set" in call(node, tenant, operation, {}).body for operation in ("DescribeBackups", "ListSeals"))
 
-    def answer(*arguments: str) -> str:
+    def error_of(*arguments: str) -> str:
         return refusal(remote(node, tenant, *arguments))
 
     def explain(principal: str, resource: str, action: str = "GetSecretValue") -> str:
-        return answer("access", "explain", "--principal", principal, "--action", action, "--resource", resource)
+        return error_of("access", "explain", "--principal", principal, "--action", action, "--resource", resource)
 
-    # The same words for what exists and for what does not.
+    # The error is the same whether or not the principal or resource exists.
     assert explain("ann", "theirs").replace("ann", "none") == explain("none", "theirs")
-    assert answer("secret", "usage", "prod/web").replace("prod/web", "none") == answer("secret", "usage", "none")
+    assert error_of("secret", "usage", "prod/web").replace("prod/web", "none") == error_of("secret", "usage", "none")
     reference = f"arn:aws:ssm:{node.region}:{number}:parameter/aws/reference/secretsmanager/{world.arns['prod/web']}"
     assert len({
         explain(world.ann.arn, "theirs"), explain(world.ann.arn + "x", "theirs"), explain("tenant", world.arns["prod/web"]),
         explain("tenant", node.arn("none"))}) == 1
-    # As in the call itself, the name in a reference ends at its first colon: it reaches no secret of another account.
-    told = remote(node, tenant, "access", "explain", "--principal", "root", "--action", "ssm:GetParameter", "--resource", reference).stdout
-    assert f"secretsmanager:GetSecretValue on arn:aws:secretsmanager:{node.region}:{number}:secret:arn-" in told
+    # As in the real call, the secret name in a reference ends at the first colon, so it cannot address another
+    # account's secret.
+    output = remote(node, tenant, "access", "explain", "--principal", "root", "--action", "ssm:GetParameter", "--resource", reference).stdout
+    assert f"secretsmanager:GetSecretValue on arn:aws:secretsmanager:{node.region}:{number}:secret:arn-" in output
 
 
-def test_only_the_clusters_account_sees_the_others(world):
-    node, ask = world.node, ("access", "explain", "--principal", "ann", *READS, "--format", "json", "--resource")
+def test_only_the_cluster_account_sees_other_accounts(world):
+    node, explain_command = world.node, ("access", "explain", "--principal", "ann", *READ_FILTER, "--format", "json", "--resource")
     foreign = world.other.sm.describe_secret(SecretId="theirs")["KmsKeyId"]
     world.other.kms.put_key_policy(KeyId=foreign, PolicyName="default", Policy=json.dumps({"Version": "2012-10-17", "Statement": [
         let(world.other.arn, "kms:*"), let(ACCOUNT, "kms:*"), let(world.ann.arn, "kms:Decrypt", Effect="Deny", Sid="TheirStatement")]}))
@@ -282,23 +287,23 @@ def test_only_the_clusters_account_sees_the_others(world):
     def sees_all() -> list[bool]:
         return [
             "theirs" in remote(node, world.auditor, "secret", "usage").stdout, "tenant" in remote(node, world.auditor, "audit", "export").stdout,
-            "TheirStatement" in remote(node, world.auditor, *ask, "lent").stdout,
+            "TheirStatement" in remote(node, world.auditor, *explain_command, "lent").stdout,
             remote(node, world.auditor, "operator", "snapshot", "list").returncode == 0]
 
     try:
         assert sees_all() == [True] * 4
-        [listed] = lines(remote(node, world.auditor, "operator", "snapshot", "list", "--format", "json"))[0]["snapshots"]
+        [listed] = json_lines(remote(node, world.auditor, "operator", "snapshot", "list", "--format", "json"))[0]["snapshots"]
         assert (world.shared / listed["file"]).stat().st_size == listed["bytes"]
         assert listed["saved_at"].replace("-", "").replace(":", "") in listed["file"]
         backups = call(node, world.auditor, "DescribeBackups", {}).json
-        assert backups == lines(local(node, "operator", "snapshot", "schedule", "--format", "json"))[0] and backups["saved_at"]
+        assert backups == json_lines(local(node, "operator", "snapshot", "schedule", "--format", "json"))[0] and backups["saved_at"]
         seals = call(node, world.auditor, "ListSeals", {}).json["seals"]
         assert [(seal["node"], seal["kind"]) for seal in seals] == [("1", "file"), ("2", "file"), ("3", "file")]
         assert "no account 000000000009" in refusal(local(node, "cluster", "account", "set", "000000000009"))
         assert "twelve digits" in refusal(local(node, "cluster", "account", "set", "ann"))
-        assert lines(local(world.cluster.nodes[1], "cluster", "account", "unset", "--format", "json")) == [{}]
+        assert json_lines(local(world.cluster.nodes[1], "cluster", "account", "unset", "--format", "json")) == [{}]
         assert sees_all() == [False] * 4
-        assert lines(remote(node, world.auditor, *ask, "lent"))[0]["decision"] == "explicit_deny"
+        assert json_lines(remote(node, world.auditor, *explain_command, "lent"))[0]["decision"] == "explicit_deny"
         assert awaited(node, "UnsetClusterAccount")[0]["userIdentity"]["type"] == "Operator"
     finally:
         assert ACCOUNT in local(node, "cluster", "account", "set", ACCOUNT).stdout
@@ -308,7 +313,7 @@ def test_a_finding_about_a_secret_needs_the_right_to_describe_it(world):
     node = world.node
     arn = world.other.sm.create_secret(Name="dated", SecretString="x", Tags=[{"Key": "conclave:expires", "Value": "not a date"}])["ARN"]
 
-    def subjects(who: Somebody) -> list[str]:
+    def subjects(who: Identity) -> list[str]:
         return [finding["subject"] for finding in json.loads(remote(node, who, "status", "--format", "json").stdout)["findings"]]
 
     try:
@@ -318,16 +323,16 @@ def test_a_finding_about_a_secret_needs_the_right_to_describe_it(world):
         world.other.sm.delete_secret(SecretId=arn, ForceDeleteWithoutRecovery=True)
 
 
-def test_refusals_are_explained_over_the_api(world):
-    nobody = user(world.node)
+def test_denials_can_be_explained_over_the_api(world):
+    unauthorized = user(world.node)
     with pytest.raises(Exception, match="AccessDenied"):
-        nobody.sm.describe_secret(SecretId="prod/web")
-    command = ("access", "explain", "--last-denied", "--principal", nobody.arn)
+        unauthorized.sm.describe_secret(SecretId="prod/web")
+    command = ("access", "explain", "--last-denied", "--principal", unauthorized.arn)
     done = remote(world.node, world.auditor, *command)
     assert "REFUSED" in done.stdout and done.stdout == local(world.node, *command).stdout
 
 
-def test_one_callers_heavy_calls_wait_for_their_turn(world):
+def test_expensive_queries_of_one_caller_are_queued_not_rejected(world):
     node, greedy = world.node, user(world.node, "conclave:*")
     with ThreadPoolExecutor(11) as pool:
         calls = [pool.submit(call, node, greedy, "SearchAuditRecords", {"limit": 2_000}) for _ in range(11)]
@@ -335,30 +340,30 @@ def test_one_callers_heavy_calls_wait_for_their_turn(world):
         assert [each.result().status for each in calls] == [200] * 11
 
 
-def test_a_flag_wins_over_a_variable_and_the_data_directory_over_the_endpoint(world, tmp_path):
+def test_flags_override_variables_and_data_dir_overrides_endpoint(world, tmp_path):
     node, command = world.node, ("region", "list")
-    nobody = {**laptop(node, user(node)), "CONCLAVE_DATA_DIR": str(node.data)}
-    assert conclave(*command, **nobody).returncode == 0
-    assert "not authorized" in refusal(conclave(*command, "--endpoint-url", node.endpoint, **nobody))
+    unauthorized = {**remote_environment(node, user(node)), "CONCLAVE_DATA_DIR": str(node.data)}
+    assert conclave(*command, **unauthorized).returncode == 0
+    assert "not authorized" in refusal(conclave(*command, "--endpoint-url", node.endpoint, **unauthorized))
     assert "only one of them" in refusal(conclave(*command, "--endpoint-url", node.endpoint, "--data-dir", node.data))
     assert "--endpoint-url" in refusal(conclave(*command))
     file, key = tmp_path / "credentials", world.auditor.credentials
     file.write_text(f"[audit]\naws_access_key_id = {key['AccessKeyId']}\naws_secret_access_key = {key['SecretAccessKey']}\n")
     file.chmod(0o600)
-    assert conclave(*command, "--profile", "audit", AWS_SHARED_CREDENTIALS_FILE=str(file), **nobody).returncode == 0
+    assert conclave(*command, "--profile", "audit", AWS_SHARED_CREDENTIALS_FILE=str(file), **unauthorized).returncode == 0
     assert len(records(node, "--action", "ListRegions", "--principal", "auditor", "--outcome", "ok")) >= 1
 
 
 @pytest.mark.parametrize("command", [
     "audit off", "audit repair", "cluster remove --node 3", "cluster account unset", "operator rotate-keys", "operator snapshot save file",
     "operator seal list", "account create"])
-def test_commands_that_stay_on_the_node_refuse_an_endpoint(world, command):
+def test_local_only_commands_reject_an_endpoint(world, command):
     for done in (conclave(*command.split(), "--endpoint-url", world.node.endpoint), remote(world.node, world.auditor, *command.split())):
         assert done.returncode != 0 and "does not work over the API" in done.stderr, done.stderr
 
 
 @LONG
-def test_a_node_of_the_last_release_answers_patterns(make_node):
+def test_search_patterns_work_against_an_older_node(make_node):
     node = make_node(binary=previous("--0.8"))
     node.start(options=["--audit", "true"])
     for name in ("prod/a", "dev/a"):
@@ -369,8 +374,8 @@ def test_a_node_of_the_last_release_answers_patterns(make_node):
 
 
 @LONG
-def test_the_status_needs_no_majority(world):
-    """The last test of the file: it leaves the cluster without one."""
+def test_status_works_without_a_quorum(world):
+    """Must be the last test in this file, because it leaves the shared cluster without a quorum."""
     node, *others = world.cluster.nodes
     for other in others:
         other.kill()

@@ -1,4 +1,4 @@
-"""A node verifies its state file, grants nothing because of damage, and repairs itself from a peer."""
+"""A node verifies its state file, never grants access because of corruption, and repairs itself from a peer."""
 from __future__ import annotations
 
 import json
@@ -12,7 +12,7 @@ from harness.program import read_status
 from harness.state_file import PAGE_BYTES, StateFile
 from support import audit, findings
 from support.cluster import Cluster
-from support.damage import VALUE, fill, lift_the_deny, verdict, wait_until_repaired
+from support.damage import VALUE, fill, hide_resource_policy, verdict, wait_until_repaired
 from support.findings import WATCHED, wait_for_finding, wait_for_no_finding
 from support.keys import SHORT
 from support.load import Load
@@ -26,43 +26,43 @@ from test_ops import is_healthy
 pytestmark = pytest.mark.about("kernel")
 
 
-def destroy_the_first_keys(node):
-    """Afterwards no node can rebuild its state from its log."""
+def destroy_initial_keys(node):
+    """Rotates the cluster's keys, after which no node can rebuild its state from its log."""
     assert conclave("operator", "rotate-keys", "--data-dir", node.data).returncode == 0
 
 
 @pytest.fixture(scope="module")
-def shared(tmp_path_factory):
+def shared_cluster(tmp_path_factory):
     made = Cluster(tmp_path_factory.mktemp("repair"), options=WATCHED)
     try:
         guarded = fill(made.start().nodes[0])
-        destroy_the_first_keys(made.nodes[0])
+        destroy_initial_keys(made.nodes[0])
         yield made, guarded
     finally:
         made.end()
 
 
 @pytest.fixture
-def sound(shared):
-    """The cluster and its contents, with no memory of earlier damage."""
-    cluster, _ = shared
+def healthy_cluster(shared_cluster):
+    """The shared cluster and its test data, with the traces of earlier damage removed."""
+    cluster, _ = shared_cluster
     cluster.wait_until_healthy()
     for node in cluster.nodes:
         (node.data / "state-damage").unlink(missing_ok=True)
         shutil.rmtree(node.data / "state.damaged", ignore_errors=True)
-    return shared
+    return shared_cluster
 
 
 def verify(node, *options):
     return conclave("cluster", "verify", *options, "--data-dir", node.data)
 
 
-def results(node):
+def verify_results(node):
     return {row["id"]: (row["result"], row["comparison"]) for row in json.loads(verify(node, "--format", "json").stdout)["nodes"]}
 
 
-def test_a_sound_cluster_is_verified_and_equal_also_under_load(sound):
-    cluster, _ = sound
+def test_healthy_cluster_verifies_as_equal_under_load(healthy_cluster):
+    cluster, _ = healthy_cluster
     node, load = cluster.nodes[0], Load(cluster)
     load.goes_on()
     done = verify(node)
@@ -73,15 +73,15 @@ def test_a_sound_cluster_is_verified_and_equal_also_under_load(sound):
     assert f"Stored data: verified at {summary['verified_at']}; equal on all nodes." in conclave("status", "--data-dir", node.data).stdout
 
 
-def test_a_flipped_bit_lifts_no_deny_and_the_node_repairs_itself_at_its_start(sound):
-    cluster, guarded = sound
+def test_bit_flip_does_not_lift_a_deny_and_is_repaired_at_startup(healthy_cluster):
+    cluster, guarded = healthy_cluster
     leader, (node, _) = cluster.leader_and_others()
     number = cluster.number(node)
     assert node.stop() == 0
     summary = findings.status(leader)["cluster"]["verification"]
     assert (summary["comparison"], summary["unverified"]) == ("not compared", [number])
-    assert results(leader)[number] == ("not verified", "not compared")
-    lift_the_deny(node)
+    assert verify_results(leader)[number] == ("not verified", "not compared")
+    hide_resource_policy(node)
     damaged = (node.data / "state" / "data.mdb").read_bytes()
     name = leader.client().create_secret(Name=new_name(), SecretString="meanwhile")["Name"]
 
@@ -97,12 +97,12 @@ def test_a_flipped_bit_lifts_no_deny_and_the_node_repairs_itself_at_its_start(so
     assert verify(node).returncode == 0
 
 
-def test_a_running_leader_answers_503_hands_over_and_repairs_itself(sound):
-    cluster, guarded = sound
+def test_damaged_leader_answers_503_steps_down_and_repairs_itself(healthy_cluster):
+    cluster, guarded = healthy_cluster
     node, pid = cluster.leader(), cluster.leader().pid
     guarded.check(node)
     node.pause()
-    lift_the_deny(node)
+    hide_resource_policy(node)
     node.resume()
     assert guarded.answer(node, guarded.denied["by-resource"]) == "503"
     assert guarded.answer(node, guarded.root, "other/01") == "503" and not is_healthy(node)
@@ -116,13 +116,13 @@ def truncate(file):
     os.truncate(file.path, len(file.content) // 2)
 
 
-CASES = {
-    "a user's row": lambda file: file.spoil_value(file.row("identities", b"reader")),
+DAMAGE_CASES = {
+    "a user's row": lambda file: file.corrupt_value(file.row("identities", b"reader")),
     "a parameter's name": lambda file: file.flip_key(file.row("parameters")),
     "a key in the listing": lambda file: file.flip_key(file.rows["listing"][30]),
     "a secret's name": lambda file: file.flip_key(file.row("secrets", b"guarded")),
-    "a value": lambda file: file.spoil_value(file.rows["values"][1]),
-    "a policy's text": lambda file: file.spoil_value(file.row("policies")),
+    "a value": lambda file: file.corrupt_value(file.rows["values"][1]),
+    "a policy's text": lambda file: file.corrupt_value(file.row("policies")),
     "a zeroed page": lambda file: file.zero(file.row("secrets", b"other/20").page),
     "a zeroed header": lambda file: file.zero(0),
     "a truncated file": truncate,
@@ -131,24 +131,24 @@ CASES = {
 }
 
 
-@pytest.mark.parametrize("case", [case if case == "a zeroed header" else pytest.param(case, marks=LONG) for case in CASES])
-def test_each_kind_of_damage_is_repaired_before_the_node_serves(sound, case):
-    cluster, guarded = sound
+@pytest.mark.parametrize("case", [case if case == "a zeroed header" else pytest.param(case, marks=LONG) for case in DAMAGE_CASES])
+def test_each_kind_of_damage_is_repaired_before_the_node_serves(healthy_cluster, case):
+    cluster, guarded = healthy_cluster
     node = cluster.leader_and_others()[1][0]
     assert node.stop() == 0
-    CASES[case](StateFile(node.data))
+    DAMAGE_CASES[case](StateFile(node.data))
     node.start(same_port=True)
     assert "repair" in verdict(node)
     guarded.check(node)
     assert node.client(service="ssm").get_parameter(Name="/app/setting", WithDecryption=True)["Parameter"]["Value"] == "three"
 
 
-def test_a_page_that_crashes_lmdb_restarts_the_node_into_its_repair(sound):
-    cluster, guarded = sound
+def test_node_restarts_and_repairs_itself_after_a_page_crashes_lmdb(healthy_cluster):
+    cluster, guarded = healthy_cluster
     node = cluster.leader_and_others()[1][0]
     node.pause()
     file = StateFile(node.data)
-    # The flag of a row with duplicates, which LMDB follows through a null pointer.
+    # Set the flag that marks a row with duplicates, which makes LMDB dereference a null pointer.
     file.flip(file.row("secrets", b"guarded").key_offset - 4, 2)
     node.resume()
     assert guarded.answer(node, guarded.root) == "down"
@@ -158,12 +158,12 @@ def test_a_page_that_crashes_lmdb_restarts_the_node_into_its_repair(sound):
 
 
 @pytest.mark.timeout(1200)
-def test_random_damage_under_a_running_node_gives_no_denied_caller_a_value(sound):
-    cluster, guarded = sound
+def test_random_damage_at_run_time_never_leaks_a_value_to_a_denied_caller(healthy_cluster):
+    cluster, guarded = healthy_cluster
     node = cluster.leader_and_others()[1][0]
     for seed in range(40 if IS_LONG else 2):
         (node.data / "state-damage").unlink(missing_ok=True)
-        # A restart empties the caches, so that the rows are read.
+        # Restart to empty the caches, so that the node reads the rows from the file.
         assert node.stop() == 0
         node.start(same_port=True)
         node.pause()
@@ -173,18 +173,18 @@ def test_random_damage_under_a_running_node_gives_no_denied_caller_a_value(sound
             assert guarded.answer(node, signer) != VALUE, (seed, what)
         verify(node)
 
-        def is_sound_again():
+        def is_healthy_again():
             # A commit may have replaced the damaged page, and then there is nothing to repair.
             return node.is_running and verify(node).returncode == 0
 
-        wait_for(is_sound_again, START_SECONDS, f"a sound state after {what} (seed {seed})", every=0.3)
+        wait_for(is_healthy_again, START_SECONDS, f"a sound state after {what} (seed {seed})", every=0.3)
         node.wait_until_serving()
         guarded.check(node)
 
 
 @LONG
-def test_the_next_verification_finds_an_older_page(sound):
-    cluster, guarded = sound
+def test_verification_detects_a_stale_page(healthy_cluster):
+    cluster, guarded = healthy_cluster
     leader, (node, _) = cluster.leader_and_others()
     name, client = new_name(), node.client()
     client.create_secret(Name=name, SecretString="a")
@@ -195,7 +195,7 @@ def test_the_next_verification_finds_an_older_page(sound):
     node.pause()
     now = StateFile(node.data)
     old, page = before.rows["values"][-1].page, now.rows["values"][-1].page
-    # As a lost write leaves it: with the right number, and older rows.
+    # Simulate a lost write: the page has the right page number, but older rows.
     now.write(page * PAGE_BYTES + 8, before.content[old * PAGE_BYTES + 8:(old + 1) * PAGE_BYTES])
     node.resume()
     done = verify(leader)
@@ -204,13 +204,13 @@ def test_the_next_verification_finds_an_older_page(sound):
     guarded.check(node)
 
 
-def test_two_damaged_nodes_wait_for_the_sound_one_and_repair_without_a_majority(sound):
-    cluster, guarded = sound
+def test_two_damaged_nodes_repair_from_the_intact_one_without_a_quorum(healthy_cluster):
+    cluster, guarded = healthy_cluster
     source, *others = cluster.nodes
     for node in cluster.nodes:
         assert node.stop() == 0
     for node in others:
-        lift_the_deny(node)
+        hide_resource_policy(node)
         node.start(same_port=True, wait=False)
     wait_for(lambda: all(map(verdict, others)), START_SECONDS, "the verdicts")
     if IS_LONG:
@@ -225,22 +225,22 @@ def test_two_damaged_nodes_wait_for_the_sound_one_and_repair_without_a_majority(
 
 
 @LONG
-def test_damage_that_recurs_keeps_the_node_out_until_the_operator_names_a_source(sound):
-    cluster, guarded = sound
+def test_recurring_damage_keeps_the_node_out_until_the_operator_picks_a_source(healthy_cluster):
+    cluster, guarded = healthy_cluster
     leader, (node, _) = cluster.leader_and_others()
     number, source = cluster.number(node), cluster.number(leader)
     for waits in (True, False):
         assert node.stop() == 0
-        lift_the_deny(node)
+        hide_resource_policy(node)
         node.start(same_port=True, wait=waits)
     wait_for(lambda: "second time" in str(findings.shown(leader, "state-damaged")), START_SECONDS, "the finding", every=0.5)
     assert wait_for_finding(leader, "state-damaged", f"node {number}")["severity"] == "critical"
     assert read_status(leader.data)["tolerated_losses"] == 0
-    # The verdict outlasts a restart, also if the file looks sound again.
+    # The node stays marked as damaged across a restart, even after a second flip of the bit makes the file look intact.
     assert node.stop() == 0
-    lift_the_deny(node)
+    hide_resource_policy(node)
     node.start(same_port=True, wait=False)
-    wait_for(lambda: results(leader)[number][0] == "damaged", START_SECONDS, "the node to answer", every=0.5)
+    wait_for(lambda: verify_results(leader)[number][0] == "damaged", START_SECONDS, "the node to answer", every=0.5)
     assert "is damaged itself" in refusal(verify(leader, "--repair-from", number))
     assert "Nothing was changed" in verify(leader, "--repair-from", source).stdout and "repair" not in verdict(node)
     assert verify(leader, "--repair-from", source, "--accept-data-loss").returncode == 0
@@ -249,33 +249,33 @@ def test_damage_that_recurs_keeps_the_node_out_until_the_operator_names_a_source
 
 
 @LONG
-def test_a_single_node_recovers_from_its_log_and_from_a_file_that_is_sound_again(make_node):
+def test_single_node_recovers_from_its_log_or_once_the_file_is_intact_again(make_node):
     node = make_node(options=WATCHED).start()
     guarded = fill(node)
     assert node.stop() == 0
-    lift_the_deny(node)
+    hide_resource_policy(node)
     node.start(wait=False)
     wait_until_repaired(node)
     guarded.check(node)
     assert "its own log" in wait_for_finding(node, "state-repaired")["text"]
 
-    destroy_the_first_keys(node)
+    destroy_initial_keys(node)
     assert node.stop() == 0
     (node.data / "state-damage").unlink()
-    lift_the_deny(node)
+    hide_resource_policy(node)
     node.start(wait=False)
     assert "restore --salvage" in wait_for(lambda: "cannot be repaired" in node.log_tail(3) and node.log_tail(3), START_SECONDS, "the verdict")
     assert "there is no node 9" in refusal(verify(node, "--repair-from", 9, "--accept-data-loss"))
     assert node.stop() == 0
-    lift_the_deny(node)
+    hide_resource_policy(node)
     guarded.check(node.start())
 
 
 @LONG
-def test_a_file_that_is_deleted_under_the_node_is_written_again(make_node):
+def test_state_file_deleted_at_run_time_can_be_rewritten(make_node):
     node = make_node(options=WATCHED).start()
     guarded = fill(node)
-    destroy_the_first_keys(node)
+    destroy_initial_keys(node)
     shutil.rmtree(node.data / "state")
     assert "was deleted" in verify(node).stdout
     findings.follow(wait_for_finding(node, "state-deleted"), node)
@@ -285,17 +285,17 @@ def test_a_file_that_is_deleted_under_the_node_is_written_again(make_node):
     assert not verdict(node)
 
 
-def test_a_single_node_finds_damage_in_the_background_and_names_the_procedure(make_node):
+def test_single_node_detects_damage_in_the_background_and_advises_salvage(make_node):
     node = make_node(options=[*WATCHED, *SHORT]).start()
     guarded = fill(node)
-    destroy_the_first_keys(node)
+    destroy_initial_keys(node)
     assert verify(node).stdout == "Node 1: verified, and not compared with another node.\n"
     node.client().list_secrets()
     node.pause()
     file = StateFile(node.data)
-    file.spoil_value(file.rows["values"][20])
+    file.corrupt_value(file.rows["values"][20])
     node.resume()
-    # No backup is made of it.
+    # The node refuses to save a snapshot of damaged state.
     saved = conclave("operator", "snapshot", "save", node.directory / "snapshot", "--data-dir", node.data)
     assert saved.returncode != 0 and not (node.directory / "snapshot").exists()
     wait_for(lambda: "cannot be repaired" in node.log.read_text(), START_SECONDS, "the verdict")
@@ -307,7 +307,7 @@ def test_a_single_node_finds_damage_in_the_background_and_names_the_procedure(ma
 
 
 def hide_the_policy(node):
-    """Damage that no row shows: the table of policies looks as if it had always been empty."""
+    """Makes the policies table look as if it had always been empty. No check of a single row can detect this damage."""
     file = StateFile(node.data)
     for page in file.pages[""]:
         start = page * PAGE_BYTES
@@ -316,8 +316,8 @@ def hide_the_policy(node):
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("damage", [pytest.param(lift_the_deny, marks=LONG), hide_the_policy])
-def test_at_the_upgrade_a_damaged_majority_does_not_overwrite_the_sound_node(tmp_path, damage):
+@pytest.mark.parametrize("damage", [pytest.param(hide_resource_policy, marks=LONG), hide_the_policy])
+def test_damaged_majority_does_not_overwrite_the_intact_node_during_an_upgrade(tmp_path, damage):
     cluster = Cluster(tmp_path, binary=previous("--last"), options=WATCHED)
     try:
         good, *bad = cluster.start().nodes
@@ -334,7 +334,7 @@ def test_at_the_upgrade_a_damaged_majority_does_not_overwrite_the_sound_node(tmp
         if damage is hide_the_policy:
             assert "The minority answers no clients" in wait_for_finding(bad[0], "state-differs")["text"]
             assert guarded.answer(good, guarded.root) == "503" and not any(map(verdict, cluster.nodes))
-            assert results(good)[number] == ("passed", "differs")
+            assert verify_results(good)[number] == ("passed", "differs")
             assert good.stop() == 0
             good.start(same_port=True, wait=False)
             assert wait_for(lambda: guarded.answer(good, guarded.root).replace("down", ""), START_SECONDS, "an answer") == "503"

@@ -1,4 +1,6 @@
-"""What replicas must not get around or destroy: the rights of a secret in another region, a revocation, and the history of a former primary."""
+"""Replication must not bypass permissions in another region, hold back a revocation, or destroy a former primary's
+history.
+"""
 from __future__ import annotations
 
 import json
@@ -12,7 +14,7 @@ import pytest
 from support import audit
 from support.functions import policy
 from support.identities import as_somebody
-from support.keys import Somebody, let, make_key, outcome, user
+from support.keys import Identity, let, make_key, outcome, user
 from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave, refusal
@@ -22,9 +24,9 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("replicas")
 
-EVERYTHING = {"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "*"}
-ONLY_AT_HOME = {**EVERYTHING, "Resource": f"arn:aws:secretsmanager:{HOME}:{ACCOUNT}:secret:*"}
-FORCED = {"AddReplicaRegions": [{"Region": AWAY}], "ForceOverwriteReplicaSecret": True}
+ALLOW_ALL = {"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "*"}
+ALLOW_HOME_REGION = {**ALLOW_ALL, "Resource": f"arn:aws:secretsmanager:{HOME}:{ACCOUNT}:secret:*"}
+FORCED_REPLICA = {"AddReplicaRegions": [{"Region": AWAY}], "ForceOverwriteReplicaSecret": True}
 
 
 def deny(action: str = "secretsmanager:*", **more: Any) -> dict:
@@ -32,12 +34,12 @@ def deny(action: str = "secretsmanager:*", **more: Any) -> dict:
 
 
 @contextmanager
-def paired(directory: Path, **options: Any) -> Iterator[Regions]:
+def paired_regions(directory: Path, **options: Any) -> Iterator[Regions]:
     made = Regions(directory, **options)
     try:
         yield made
     finally:
-        # A node that is asked to stop waits for the connections that clients keep.
+        # Kill the nodes, since a graceful stop would wait for the clients' open connections.
         for node in made.nodes:
             node.kill()
         made.end()
@@ -45,29 +47,29 @@ def paired(directory: Path, **options: Any) -> Iterator[Regions]:
 
 @pytest.fixture(scope="module")
 def regions(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Regions]:
-    """They share their accounts."""
-    with paired(tmp_path_factory.mktemp("guards")) as made:
+    """Two paired regions that share their accounts."""
+    with paired_regions(tmp_path_factory.mktemp("guards")) as made:
         made.operate(made.away, "accounts", "follow", HOME)
         made.operate(made.home, "accounts", "share", AWAY)
         yield made
 
 
 @pytest.fixture
-def apart(tmp_path: Path) -> Iterator[Regions]:
-    """Each has its own accounts."""
-    with paired(tmp_path) as made:
+def separate_regions(tmp_path: Path) -> Iterator[Regions]:
+    """Two paired regions, each with its own accounts."""
+    with paired_regions(tmp_path) as made:
         yield made
 
 
 @pytest.fixture
-def mixed(tmp_path: Path) -> Iterator[Regions]:
-    """The second runs the last release."""
+def mixed_releases(tmp_path: Path) -> Iterator[Regions]:
+    """Two paired regions, of which the second runs release 0.8."""
     last = previous("--0.8")
-    with paired(tmp_path, away_binary=last) as made:
+    with paired_regions(tmp_path, away_binary=last) as made:
         yield made
 
 
-def allowed(node: Node, *statements: dict) -> Somebody:
+def user_with_policy(node: Node, *statements: dict) -> Identity:
     somebody = user(node)
     node.client(service="iam").put_user_policy(UserName=somebody.credentials["UserName"], PolicyName="own", PolicyDocument=policy(*statements))
     return somebody
@@ -81,8 +83,8 @@ def read(node: Node, name: str, **members: str) -> str | None:
         return None
 
 
-def settled(node: Node, name: str) -> dict:
-    """The status of the secret's one replica, once the other region has answered."""
+def settled_status(node: Node, name: str) -> dict:
+    """Waits until the other region has answered, then returns the status of the secret's only replica."""
     def answered() -> dict | None:
         row = node.client().describe_secret(SecretId=name)["ReplicationStatus"][0]
         return row if row["Status"] != "InProgress" and "has not taken" not in row["StatusMessage"] else None
@@ -90,26 +92,26 @@ def settled(node: Node, name: str) -> dict:
     return wait_for(answered, ARRIVES_SECONDS, "the other region to answer")
 
 
-def versions(node: Node, name: str) -> set[str]:
+def version_ids(node: Node, name: str) -> set[str]:
     return {row["VersionId"] for row in node.client().list_secret_version_ids(SecretId=name, IncludeDeprecated=True, MaxResults=100)["Versions"]}
 
 
 @pytest.mark.parametrize(("own", "theirs"), [
-    pytest.param([ONLY_AT_HOME], None, id="no right in that region"),
-    pytest.param([EVERYTHING, deny(Condition={"StringNotEquals": {"aws:RequestedRegion": HOME}})], None, id="a Deny of other regions"),
-    pytest.param([EVERYTHING, deny(Condition={"StringEquals": {"aws:ResourceTag/tier": "gold"}})], None, id="a Deny by its tags"),
-    pytest.param([EVERYTHING], "secretsmanager:*", id="its policy denies the caller"),
-    pytest.param([EVERYTHING], "secretsmanager:DeleteSecret", id="its policy denies deletion"),
-    pytest.param([EVERYTHING], "secretsmanager:PutSecretValue", id="its policy denies writes"),
+    pytest.param([ALLOW_HOME_REGION], None, id="no right in that region"),
+    pytest.param([ALLOW_ALL, deny(Condition={"StringNotEquals": {"aws:RequestedRegion": HOME}})], None, id="a Deny of other regions"),
+    pytest.param([ALLOW_ALL, deny(Condition={"StringEquals": {"aws:ResourceTag/tier": "gold"}})], None, id="a Deny by its tags"),
+    pytest.param([ALLOW_ALL], "secretsmanager:*", id="its policy denies the caller"),
+    pytest.param([ALLOW_ALL], "secretsmanager:DeleteSecret", id="its policy denies deletion"),
+    pytest.param([ALLOW_ALL], "secretsmanager:PutSecretValue", id="its policy denies writes"),
 ])
-def test_a_forced_replica_does_not_overwrite_what_its_caller_may_not(regions, name, own, theirs):
-    away, caller = regions.away.client(), allowed(regions.home, *own)
+def test_forced_replica_needs_permission_to_overwrite_the_existing_secret(regions, name, own, theirs):
+    away, caller = regions.away.client(), user_with_policy(regions.home, *own)
     away.create_secret(Name=name, SecretString="theirs", Tags=[{"Key": "tier", "Value": "gold"}])
     if theirs:
         wait_for(lambda: outcome(as_somebody(regions.away, caller.credentials).list_secrets) == "ok", ARRIVES_SECONDS, "the user to arrive")
         away.put_resource_policy(SecretId=name, ResourcePolicy=policy(deny(theirs, Principal={"AWS": caller.arn})))
-    caller.sm.create_secret(Name=name, SecretString="mine", **FORCED)
-    row = settled(regions.home, name)
+    caller.sm.create_secret(Name=name, SecretString="mine", **FORCED_REPLICA)
+    row = settled_status(regions.home, name)
     assert (row["Status"], read(regions.away, name)) == ("Failed", "theirs")
     assert row["StatusMessage"].endswith(f"already exists in region {AWAY}. The caller is not authorized to overwrite it.")
     caller.sm.remove_regions_from_replication(SecretId=name, RemoveReplicaRegions=[AWAY])
@@ -117,37 +119,37 @@ def test_a_forced_replica_does_not_overwrite_what_its_caller_may_not(regions, na
     assert read(regions.away, name) == "theirs"
 
 
-def test_force_needs_no_right_where_the_name_is_free(regions, name):
-    allowed(regions.home, ONLY_AT_HOME).sm.create_secret(Name=name, SecretString="mine", **FORCED)
-    assert (settled(regions.home, name)["Status"], read(regions.away, name)) == ("InSync", "mine")
+def test_forced_replica_needs_no_extra_permission_if_the_name_is_free(regions, name):
+    user_with_policy(regions.home, ALLOW_HOME_REGION).sm.create_secret(Name=name, SecretString="mine", **FORCED_REPLICA)
+    assert (settled_status(regions.home, name)["Status"], read(regions.away, name)) == ("InSync", "mine")
 
 
-def test_a_forced_replica_goes_by_the_session_that_asked_for_it(regions, name):
+def test_forced_replica_honors_the_session_policy_of_its_caller(regions, name):
     iam, role = regions.home.client(service="iam"), new_name("role")
     trust = policy({"Effect": "Allow", "Principal": {"AWS": ACCOUNT}, "Action": "sts:AssumeRole"})
     arn = iam.create_role(RoleName=role, AssumeRolePolicyDocument=trust)["Role"]["Arn"]
-    iam.put_role_policy(RoleName=role, PolicyName="own", PolicyDocument=policy(EVERYTHING))
+    iam.put_role_policy(RoleName=role, PolicyName="own", PolicyDocument=policy(ALLOW_ALL))
     sts = as_somebody(regions.home, user(regions.home, "sts:AssumeRole").credentials, "sts")
     regions.away.client().create_secret(Name=name, SecretString="theirs")
     regions.home.client().create_secret(Name=name, SecretString="mine")
-    for limit, expected in ((ONLY_AT_HOME, ("Failed", "theirs")), (EVERYTHING, ("InSync", "mine"))):
+    for limit, expected in ((ALLOW_HOME_REGION, ("Failed", "theirs")), (ALLOW_ALL, ("InSync", "mine"))):
         session = sts.assume_role(RoleArn=arn, RoleSessionName="job", Policy=policy(limit))["Credentials"]
-        as_somebody(regions.home, session).replicate_secret_to_regions(SecretId=name, **FORCED)
-        assert (settled(regions.home, name)["Status"], read(regions.away, name)) == expected
+        as_somebody(regions.home, session).replicate_secret_to_regions(SecretId=name, **FORCED_REPLICA)
+        assert (settled_status(regions.home, name)["Status"], read(regions.away, name)) == expected
 
 
-def test_a_forced_replica_that_waits_ends_with_its_callers_key(regions, name):
-    caller = allowed(regions.home, EVERYTHING)
+def test_pending_forced_replica_fails_once_the_callers_key_is_deactivated(regions, name):
+    caller = user_with_policy(regions.home, ALLOW_ALL)
     regions.away.client().create_secret(Name=name, SecretString="theirs")
     regions.operate(regions.home, "pause", AWAY)
     try:
-        caller.sm.create_secret(Name=name, SecretString="mine", **FORCED)
+        caller.sm.create_secret(Name=name, SecretString="mine", **FORCED_REPLICA)
         key = {member: caller.credentials[member] for member in ("UserName", "AccessKeyId")}
         regions.home.client(service="iam").update_access_key(Status="Inactive", **key)
     finally:
         regions.operate(regions.home, "resume", AWAY)
-    assert (settled(regions.home, name)["Status"], read(regions.away, name)) == ("Failed", "theirs")
-    # The refusal is final.
+    assert (settled_status(regions.home, name)["Status"], read(regions.away, name)) == ("Failed", "theirs")
+    # The refusal is final: reactivating the key does not revive the overwrite.
     regions.home.client(service="iam").update_access_key(Status="Active", **key)
     regions.home.client().put_secret_value(SecretId=name, SecretString="later")
     regions.wait_until_delivered(regions.home)
@@ -155,72 +157,72 @@ def test_a_forced_replica_that_waits_ends_with_its_callers_key(regions, name):
 
 
 @LONG
-def test_an_overwritten_secret_can_be_restored_after_the_replica_is_gone_and_the_keys_are_rotated(apart, name):
-    away, caller = apart.away.client(), allowed(apart.home, EVERYTHING)
+def test_overwritten_secret_is_restorable_after_replica_removal_and_key_rotation(separate_regions, name):
+    away, caller = separate_regions.away.client(), user_with_policy(separate_regions.home, ALLOW_ALL)
     first = away.create_secret(Name=name, SecretString="0", Description="theirs", Tags=[{"Key": "a", "Value": "b"}])
     for number in range(1, 4):
         away.put_secret_value(SecretId=name, SecretString=str(number))
     away.put_resource_policy(SecretId=name, ResourcePolicy=policy(let(ACCOUNT, "secretsmanager:GetSecretValue")))
 
-    def everything() -> tuple:
+    def secret_state() -> tuple:
         described = away.describe_secret(SecretId=name)
         facts = [described[member] for member in ("ARN", "Description", "Tags", "VersionIdsToStages")]
-        return facts, away.get_resource_policy(SecretId=name)["ResourcePolicy"], versions(apart.away, name)
+        return facts, away.get_resource_policy(SecretId=name)["ResourcePolicy"], version_ids(separate_regions.away, name)
 
-    before = everything()
-    caller.sm.create_secret(Name=name, SecretString="mine", **FORCED)
-    assert (settled(apart.home, name)["Status"], read(apart.away, name), read(apart.away, first["ARN"])) == ("InSync", "mine", None)
-    assert [(row["arn"], row["replaced_by"]) for row in apart.ask(apart.away, "replaced", "list")["secrets"]] == [(first["ARN"], HOME)]
-    restore = ("region", "replaced", "restore", first["ARN"], "--data-dir", apart.away.data)
+    before = secret_state()
+    caller.sm.create_secret(Name=name, SecretString="mine", **FORCED_REPLICA)
+    assert (settled_status(separate_regions.home, name)["Status"], read(separate_regions.away, name), read(separate_regions.away, first["ARN"])) == ("InSync", "mine", None)
+    assert [(row["arn"], row["replaced_by"]) for row in separate_regions.ask(separate_regions.away, "replaced", "list")["secrets"]] == [(first["ARN"], HOME)]
+    restore = ("region", "replaced", "restore", first["ARN"], "--data-dir", separate_regions.away.data)
     assert "another secret has the name" in refusal(conclave(*restore))
 
     caller.sm.remove_regions_from_replication(SecretId=name, RemoveReplicaRegions=[AWAY])
-    wait_for(lambda: read(apart.away, name) is None, ARRIVES_SECONDS, "the replica to go")
-    rotated = conclave("operator", "rotate-keys", "--data-dir", apart.away.data)
+    wait_for(lambda: read(separate_regions.away, name) is None, ARRIVES_SECONDS, "the replica to go")
+    rotated = conclave("operator", "rotate-keys", "--data-dir", separate_regions.away.data)
     assert rotated.returncode == 0, rotated.stderr
     assert conclave(*restore).returncode == 0
-    assert everything() == before
-    assert (read(apart.away, name), read(apart.away, name, VersionId=first["VersionId"])) == ("3", "0")
+    assert secret_state() == before
+    assert (read(separate_regions.away, name), read(separate_regions.away, name, VersionId=first["VersionId"])) == ("3", "0")
     assert "no replaced secret has that ARN" in refusal(conclave(*restore))
 
 
 @LONG
-def test_in_a_region_of_the_last_release_only_the_root_overwrites(mixed, name):
-    mixed.away.client().create_secret(Name=name, SecretString="theirs")
-    allowed(mixed.home, EVERYTHING).sm.create_secret(Name=name, SecretString="mine", **FORCED)
-    assert "only the account's root" in settled(mixed.home, name)["StatusMessage"] and read(mixed.away, name) == "theirs"
-    mixed.home.client().replicate_secret_to_regions(SecretId=name, **FORCED)
-    assert (settled(mixed.home, name)["Status"], read(mixed.away, name)) == ("InSync", "mine")
+def test_only_root_can_overwrite_in_a_region_on_an_older_release(mixed_releases, name):
+    mixed_releases.away.client().create_secret(Name=name, SecretString="theirs")
+    user_with_policy(mixed_releases.home, ALLOW_ALL).sm.create_secret(Name=name, SecretString="mine", **FORCED_REPLICA)
+    assert "only the account's root" in settled_status(mixed_releases.home, name)["StatusMessage"] and read(mixed_releases.away, name) == "theirs"
+    mixed_releases.home.client().replicate_secret_to_regions(SecretId=name, **FORCED_REPLICA)
+    assert (settled_status(mixed_releases.home, name)["Status"], read(mixed_releases.away, name)) == ("InSync", "mine")
 
 
 @LONG
-def test_a_region_of_the_last_release_overwrites_no_secret_with_a_deny(mixed):
-    new, old = mixed.home.client(), mixed.away.client()
+def test_region_on_an_older_release_cannot_overwrite_a_secret_with_a_deny(mixed_releases):
+    new, old = mixed_releases.home.client(), mixed_releases.away.client()
     statements = {"open": let(ACCOUNT, "secretsmanager:GetSecretValue"), "guarded": deny("secretsmanager:DeleteSecret", Principal="*")}
     for name, statement in statements.items():
         new.create_secret(Name=name, SecretString="ours")
         new.put_resource_policy(SecretId=name, ResourcePolicy=policy(statement))
         old.create_secret(Name=name, SecretString="forced", AddReplicaRegions=[{"Region": HOME}], ForceOverwriteReplicaSecret=True)
-        settled(mixed.away, name)
-    assert (read(mixed.home, "open"), read(mixed.home, "guarded")) == ("forced", "ours")
-    assert len(mixed.ask(mixed.home, "replaced", "list")["secrets"]) == 1
+        settled_status(mixed_releases.away, name)
+    assert (read(mixed_releases.home, "open"), read(mixed_releases.home, "guarded")) == ("forced", "ours")
+    assert len(mixed_releases.ask(mixed_releases.home, "replaced", "list")["secrets"]) == 1
 
 
 @LONG
-def test_while_an_upgrade_is_held_the_callers_own_policies_decide(mixed):
-    held = mixed.away
+def test_callers_own_policies_decide_an_overwrite_while_an_upgrade_is_held(mixed_releases):
+    held = mixed_releases.away
     assert conclave("cluster", "upgrade", "--hold", "--data-dir", held.data).returncode == 0
     held.kill()
-    held.binary = mixed.home.binary
-    mixed.start(held)
-    only_there = {**EVERYTHING, "Resource": f"arn:aws:secretsmanager:{AWAY}:{ACCOUNT}:secret:*"}
-    for name, statement, expected in (("refused", only_there, "ours"), ("allowed", EVERYTHING, "forced")):
-        mixed.home.client().create_secret(Name=name, SecretString="ours")
-        allowed(held, statement).sm.create_secret(
+    held.binary = mixed_releases.home.binary
+    mixed_releases.start(held)
+    allow_away_region = {**ALLOW_ALL, "Resource": f"arn:aws:secretsmanager:{AWAY}:{ACCOUNT}:secret:*"}
+    for name, statement, expected in (("refused", allow_away_region, "ours"), ("allowed", ALLOW_ALL, "forced")):
+        mixed_releases.home.client().create_secret(Name=name, SecretString="ours")
+        user_with_policy(held, statement).sm.create_secret(
             Name=name, SecretString="forced", AddReplicaRegions=[{"Region": HOME}], ForceOverwriteReplicaSecret=True)
-        settled(held, name)
-        assert read(mixed.home, name) == expected
-    assert not mixed.ask(held, "rejoin", HOME)["keeps_history"]
+        settled_status(held, name)
+        assert read(mixed_releases.home, name) == expected
+    assert not mixed_releases.ask(held, "rejoin", HOME)["keeps_history"]
 
 
 @LONG
@@ -247,7 +249,7 @@ def test_a_revocation_reaches_a_replica_whose_value_is_stuck(regions, name, side
     finally:
         regions.operate(regions.home, "resume", AWAY)
     try:
-        assert settled(regions.home, name)["Status"] == "Failed"
+        assert settled_status(regions.home, name)["Status"] == "Failed"
         assert (outcome(describe, SecretId=name), away.describe_secret(SecretId=name)["Tags"]) == ("AccessDeniedException", [])
     finally:
         kms.enable_key(KeyId=key)
@@ -257,7 +259,7 @@ def test_a_revocation_reaches_a_replica_whose_value_is_stuck(regions, name, side
 
 @LONG
 def test_changes_of_accounts_count_as_lag_while_a_region_is_paused(tmp_path):
-    with paired(tmp_path) as regions:
+    with paired_regions(tmp_path) as regions:
         home = regions.home
         home.kill()
         home.options += ["--ops-listen", "127.0.0.1:0"]
@@ -265,31 +267,31 @@ def test_changes_of_accounts_count_as_lag_while_a_region_is_paused(tmp_path):
         regions.operate(regions.away, "accounts", "follow", HOME)
         regions.operate(home, "accounts", "share", AWAY)
         somebody = user(home, "secretsmanager:ListSecrets")
-        there = as_somebody(regions.away, somebody.credentials).list_secrets
-        wait_for(lambda: outcome(there) == "ok", ARRIVES_SECONDS, "the key to arrive")
+        list_in_away_region = as_somebody(regions.away, somebody.credentials).list_secrets
+        wait_for(lambda: outcome(list_in_away_region) == "ok", ARRIVES_SECONDS, "the key to arrive")
         regions.wait_until_delivered(home)
 
         regions.operate(home, "pause", AWAY)
-        # Keys of KMS are each region's own.
+        # KMS keys are local to a region, so creating one adds no pending change.
         make_key(home)
         assert regions.ask(home, "list")["regions"][0]["pending_changes"] == 0
         home.client(service="iam").delete_access_key(UserName=somebody.credentials["UserName"], AccessKeyId=somebody.credentials["AccessKeyId"])
         row = regions.ask(home, "list")["regions"][0]
         assert row["pending_changes"] == 1 and row["pending_accounts"] == 1 and row["lag_seconds"] > 0
         assert f"Changes of accounts wait for {AWAY}" in regions.operate(home, "list")
-        shown = audit.metrics(home)
-        assert shown[f'conclave_region_waiting_changes{{region="{AWAY}"}}'] == 1 and shown[f'conclave_region_lag_seconds{{region="{AWAY}"}}'] > 0
+        samples = audit.metrics(home)
+        assert samples[f'conclave_region_waiting_changes{{region="{AWAY}"}}'] == 1 and samples[f'conclave_region_lag_seconds{{region="{AWAY}"}}'] > 0
 
         regions.operate(home, "resume", AWAY)
         regions.wait_until_delivered(home)
-        assert outcome(there) == "UnrecognizedClientException"
+        assert outcome(list_in_away_region) == "UnrecognizedClientException"
         regions.operate(home, "pause", AWAY)
         user(home)
         assert "that it will never get: 1" in regions.operate(home, "remove", AWAY)
 
 
-def with_history(regions: Regions, name: str) -> dict[str, str]:
-    """A replicated secret with six versions: their values by id."""
+def create_with_history(regions: Regions, name: str) -> dict[str, str]:
+    """Creates a replicated secret with six versions, and returns their values by version ID."""
     values = {regions.replicated(name, "0")["VersionId"]: "0"}
     for number in range(1, 6):
         values[regions.home.client().put_secret_value(SecretId=name, SecretString=str(number))["VersionId"]] = str(number)
@@ -297,48 +299,48 @@ def with_history(regions: Regions, name: str) -> dict[str, str]:
     return values
 
 
-def take_over(regions: Regions) -> None:
+def promote_away_region(regions: Regions) -> None:
     regions.operate(regions.away, "promote", "--from", HOME, "--accept-data-loss")
     regions.wait_until_delivered(regions.away)
 
 
 @LONG
-def test_a_former_primary_keeps_its_history_when_it_rejoins(apart, name):
-    values = with_history(apart, name)
-    take_over(apart)
-    plan = apart.ask(apart.home, "rejoin", AWAY)
-    apart.operate(apart.home, "rejoin", AWAY, "--accept-data-loss")
+def test_a_former_primary_keeps_its_history_when_it_rejoins(separate_regions, name):
+    values = create_with_history(separate_regions, name)
+    promote_away_region(separate_regions)
+    plan = separate_regions.ask(separate_regions.home, "rejoin", AWAY)
+    separate_regions.operate(separate_regions.home, "rejoin", AWAY, "--accept-data-loss")
     for value in ("6", "7", "8"):
-        apart.away.client().put_secret_value(SecretId=name, SecretString=value)
-        wait_for(lambda value=value: read(apart.home, name) == value, ARRIVES_SECONDS, "the former primary to follow")
-    assert {version: read(apart.home, name, VersionId=version) for version in values} == values
-    assert len(versions(apart.home, name)) == 8, "of the new primary's versions, only those with labels"
+        separate_regions.away.client().put_secret_value(SecretId=name, SecretString=value)
+        wait_for(lambda value=value: read(separate_regions.home, name) == value, ARRIVES_SECONDS, "the former primary to follow")
+    assert {version: read(separate_regions.home, name, VersionId=version) for version in values} == values
+    assert len(version_ids(separate_regions.home, name)) == 8, "of the new primary's versions, only those with labels"
     assert [(row["kept_version_count"], row["removed_versions"]) for row in plan["secrets"]] == [(6, [])]
 
-    # The history is nowhere else, so the removal of the replica leaves a recovery window.
-    apart.away.client().remove_regions_from_replication(SecretId=name, RemoveReplicaRegions=[HOME])
-    wait_for(lambda: read(apart.home, name) is None, ARRIVES_SECONDS, "the replica to go")
-    apart.operate(apart.home, "replaced", "restore", apart.ask(apart.home, "replaced", "list")["secrets"][0]["arn"])
-    assert versions(apart.home, name) >= set(values)
+    # The history exists only in this region, so removing the replica leaves a recovery window.
+    separate_regions.away.client().remove_regions_from_replication(SecretId=name, RemoveReplicaRegions=[HOME])
+    wait_for(lambda: read(separate_regions.home, name) is None, ARRIVES_SECONDS, "the replica to go")
+    separate_regions.operate(separate_regions.home, "replaced", "restore", separate_regions.ask(separate_regions.home, "replaced", "list")["secrets"][0]["arn"])
+    assert version_ids(separate_regions.home, name) >= set(values)
 
 
-def test_a_rejoin_does_what_its_plan_listed_and_no_more(apart, name):
-    values = with_history(apart, name)
-    promotion = apart.ask(apart.away, "promote", "--from", HOME)["plan"]
-    apart.replicated("second", "x")
-    stale = conclave("region", "promote", "--from", HOME, "--accept-data-loss", "--plan", promotion, "--data-dir", apart.away.data)
+def test_rejoin_does_exactly_what_its_plan_listed(separate_regions, name):
+    values = create_with_history(separate_regions, name)
+    promotion = separate_regions.ask(separate_regions.away, "promote", "--from", HOME)["plan"]
+    separate_regions.replicated("second", "x")
+    stale = conclave("region", "promote", "--from", HOME, "--accept-data-loss", "--plan", promotion, "--data-dir", separate_regions.away.data)
     assert "not the one that you agreed to" in refusal(stale)
-    take_over(apart)
+    promote_away_region(separate_regions)
 
     rejoin = ("rejoin", AWAY, "--discard-history")
-    earlier = apart.ask(apart.home, *rejoin)["plan"]
-    apart.replicated("third", "x")
-    take_over(apart)
-    stale = conclave("region", *rejoin, "--accept-data-loss", "--plan", earlier, "--data-dir", apart.home.data)
+    earlier = separate_regions.ask(separate_regions.home, *rejoin)["plan"]
+    separate_regions.replicated("third", "x")
+    promote_away_region(separate_regions)
+    stale = conclave("region", *rejoin, "--accept-data-loss", "--plan", earlier, "--data-dir", separate_regions.home.data)
     assert "not the one that you agreed to" in refusal(stale)
 
-    plan, text = apart.ask(apart.home, *rejoin), apart.operate(apart.home, *rejoin)
+    plan, text = separate_regions.ask(separate_regions.home, *rejoin), separate_regions.operate(separate_regions.home, *rejoin)
     assert [row["removed_versions"] for row in plan["secrets"] if row["name"] == name] == [list(values)]
     assert all(version in text for version in values) and plan["plan"] in text
-    assert json.loads(apart.operate(apart.home, *rejoin, "--accept-data-loss", "--plan", plan["plan"], "--format", "json"))["is_done"]
-    wait_for(lambda: versions(apart.home, name) == set(list(values)[-2:]), ARRIVES_SECONDS, "the history to go")
+    assert json.loads(separate_regions.operate(separate_regions.home, *rejoin, "--accept-data-loss", "--plan", plan["plan"], "--format", "json"))["is_done"]
+    wait_for(lambda: version_ids(separate_regions.home, name) == set(list(values)[-2:]), ARRIVES_SECONDS, "the history to go")

@@ -1,4 +1,6 @@
-"""A restored cluster carries out no scheduled deletion until `conclave rotation resume`, and those that are overdue by then seven days later."""
+"""A restored cluster pauses scheduled deletions until `conclave rotation resume`. Deletions that are overdue by then
+run seven days later.
+"""
 from __future__ import annotations
 
 import json
@@ -27,7 +29,7 @@ TARGET_PREFIXES = {"secretsmanager": "secretsmanager", "ssm": "AmazonSSM", "kms"
 
 @pytest.fixture
 def restore(tmp_path: Path) -> Iterator[Callable[[Node], Node]]:
-    """Saves a snapshot of a node, and restores it as a new cluster that is not started."""
+    """Returns a function that saves a snapshot of a node and restores it as a new cluster, without starting it."""
     snapshots: list[OldSnapshot] = []
 
     def make(node: Node) -> Node:
@@ -48,7 +50,7 @@ def resume(node: Node) -> dict:
 
 
 def send(node: Node, service: str, operation: str, **members: object) -> Answer:
-    """Signs by the node's clock, which boto3 cannot do."""
+    """Sends a request that is signed with the node's skewed time, which boto3 cannot do."""
     target = ("X-Amz-Target", f"{TARGET_PREFIXES[service]}.{operation}")
     return node.call(None, members, by=with_options(node.signer, service=service), signed=[target])
 
@@ -60,7 +62,9 @@ def call(node: Node, service: str, operation: str, **members: object) -> dict:
 
 
 def schedule_deletions(node: Node, name: str) -> dict[str, str]:
-    """The ARNs, by kind, of a new secret, parameter and KMS key that are due for deletion in seven days."""
+    """Creates a secret, a parameter and a KMS key that are due for deletion in seven days, and returns their ARNs by
+    kind.
+    """
     secret = call(node, "secretsmanager", "CreateSecret", Name=name, ClientRequestToken=new_token(), SecretString=new_value())["ARN"]
     call(node, "secretsmanager", "DeleteSecret", SecretId=secret, RecoveryWindowInDays=7)
     key = call(node, "kms", "CreateKey")["KeyMetadata"]["Arn"]
@@ -70,8 +74,8 @@ def schedule_deletions(node: Node, name: str) -> dict[str, str]:
     return {"secret": secret, "parameter": arn(node, name), "key": key}
 
 
-def existing(node: Node, arns: dict[str, str]) -> set[str]:
-    """The kinds whose resource is not deleted yet."""
+def existing_kinds(node: Node, arns: dict[str, str]) -> set[str]:
+    """Returns the kinds whose resource has not been deleted yet."""
     answers = {
         "secret": send(node, "secretsmanager", "DescribeSecret", SecretId=arns["secret"]),
         "parameter": send(node, "ssm", "GetParameter", Name=arns["parameter"]),
@@ -88,7 +92,7 @@ def test_an_expired_parameter_can_be_read_from_a_restored_cluster(make_node, res
     value = put(original.client(service="ssm"), "/expired", Tier="Advanced", Policies=expiration(due))
     copy = restore(original)
     wait_for(lambda: datetime.now(UTC) > due, SECONDS, "the expiration")
-    # A new leader enforces policies at once.
+    # A new leader enforces parameter policies immediately, so an unpaused expiration would delete the parameter now.
     ssm = copy.start().client(service="ssm")
     operate(copy, "cluster", "upgrade", "--activate")
     assert get(ssm, "/expired")["Value"] == value
@@ -119,7 +123,7 @@ def test_overdue_deletions_wait_for_the_resume_and_seven_more_days(own_node, res
 
     advance_to(91)
     wait_for(lambda: call(copy, "kms", "ListKeyRotations", KeyId=rotating)["Rotations"], SECONDS, "the key's rotation", every=0.5)
-    assert existing(copy, overdue) == existing(copy, rescued) == all_kinds
+    assert existing_kinds(copy, overdue) == existing_kinds(copy, rescued) == all_kinds
     assert "no scheduled deletion" in wait_for(lambda: shown(copy, "rotation-paused"), SECONDS, "the pause's finding", every=0.5)[0]["text"]
     due_on_day_98 = schedule_deletions(copy, "later")
 
@@ -131,16 +135,16 @@ def test_overdue_deletions_wait_for_the_resume_and_seven_more_days(own_node, res
     assert finding["severity"] == "warning" and resumed["deleted_at"] in finding["text"] and "conclave rotation resume" in finding["advice"]
 
     advance_to(99)
-    wait_for(lambda: not existing(copy, due_on_day_98), SECONDS, "the deletions that fell due after the resume", every=0.5)
-    assert existing(copy, overdue) == existing(copy, rescued) == all_kinds
+    wait_for(lambda: not existing_kinds(copy, due_on_day_98), SECONDS, "the deletions that fell due after the resume", every=0.5)
+    assert existing_kinds(copy, overdue) == existing_kinds(copy, rescued) == all_kinds
     call(copy, "secretsmanager", "RestoreSecret", SecretId=rescued["secret"])
     call(copy, "kms", "CancelKeyDeletion", KeyId=rescued["key"])
     call(copy, "ssm", "PutParameter", Name="rescued", Value=new_value(), Overwrite=True, Policies="[{}]")
-    # A second resume lists what is left, and does not extend the time.
+    # A second resume lists the remaining deletions, and does not extend the deadline.
     text = operate(copy, "rotation", "resume")
     assert resumed["deleted_at"] in text and all(one in text for one in overdue.values()) and not any(one in text for one in rescued.values())
 
     advance_to(101)
-    wait_for(lambda: not existing(copy, overdue), SECONDS, "the overdue deletions", every=0.5)
-    assert existing(copy, rescued) == all_kinds
+    wait_for(lambda: not existing_kinds(copy, overdue), SECONDS, "the overdue deletions", every=0.5)
+    assert existing_kinds(copy, rescued) == all_kinds
     wait_for(lambda: not shown(copy, "deletions-overdue"), SECONDS, "the finding to end", every=0.5)

@@ -1,4 +1,5 @@
-"""`conclave operator rotate-authority`: a cluster gets a new certificate authority while it serves, and the old one counts nowhere."""
+"""`conclave operator rotate-authority` replaces a cluster's CA without downtime. Afterwards nothing trusts the old CA.
+"""
 from __future__ import annotations
 
 import io
@@ -25,12 +26,12 @@ from support.marks import LONG
 from support.node import START_SECONDS, Node, new_name, new_token, new_value
 from support.operator import conclave, refusal
 from support.regions import AWAY, HOME, Regions
-from support.release import LEFT, has_one_state, previous, unpack
+from support.release import FIXTURES, has_one_state, previous, unpack
 from support.waiting import wait_for
 from support.wire import tls_context
 
 pytestmark = [pytest.mark.about("kernel"), pytest.mark.timeout(400)]
-BETWEEN_NODES, BETWEEN_REGIONS = "conclave-peer/1", "conclave-region/1"
+PEER_ALPN, REGION_ALPN = "conclave-peer/1", "conclave-region/1"
 
 
 @pytest.fixture
@@ -59,7 +60,7 @@ def rotate(node: Node, *options: str) -> str:
     return operate(node, "operator", "rotate-authority", *options)
 
 
-def refused(node: Node, *options: str) -> str:
+def rotate_error(node: Node, *options: str) -> str:
     return refusal(conclave("operator", "rotate-authority", *options, "--data-dir", node.data))
 
 
@@ -67,7 +68,7 @@ def status(node: Node) -> dict:
     return json.loads(audit.run(node, "cluster", "status").stdout)
 
 
-def reached(node: Node, **wanted: object) -> None:
+def wait_for_rotation_status(node: Node, **wanted: object) -> None:
     wait_for(lambda: wanted.items() <= status(node).get("authority_rotation", {}).items(), START_SECONDS, f"{wanted}", every=0.2)
 
 
@@ -76,7 +77,7 @@ def authorities(node: Node) -> list[x509.Certificate]:
 
 
 def is_trusted(node: Node, bundle: Path | str) -> bool:
-    """Whether a client with that bundle connects."""
+    """Returns whether a client with that CA bundle accepts the node's certificate."""
     try:
         node.connect(context=tls_context(str(bundle))).close()
     except ssl.SSLCertVerificationError:
@@ -84,8 +85,8 @@ def is_trusted(node: Node, bundle: Path | str) -> bool:
     return True
 
 
-def restored(node: Node, directory: Path) -> Node:
-    """A copy of the cluster as it is now, which does not run yet."""
+def restore_copy(node: Node, directory: Path) -> Node:
+    """Restores a fresh snapshot of the cluster as a new node, without starting it."""
     copy = Node(directory, region=node.region)
     copy.secret_access_key = node.secret_access_key
     operate(node, "operator", "snapshot", "save", directory / "snapshot")
@@ -94,8 +95,8 @@ def restored(node: Node, directory: Path) -> Node:
     return copy
 
 
-def credential(node: Node) -> Path:
-    """The certificate and key that the node shows to nodes, in one PEM file."""
+def export_peer_credential(node: Node) -> Path:
+    """Writes the node's peer certificate and private key to one PEM file, and returns its path."""
     file = io.BytesIO((node.data / "identity").read_bytes())
 
     def field() -> bytes:
@@ -109,15 +110,16 @@ def credential(node: Node) -> Path:
     return path
 
 
-def accepts(node: Node, shown: Path, protocol: str) -> bool:
-    """Whether the node's listener for nodes takes that certificate."""
+def accepts_certificate(node: Node, shown: Path, protocol: str) -> bool:
+    """Returns whether the node's peer listener accepts the client certificate in the file `shown`."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     context.load_cert_chain(shown)
     context.set_alpn_protocols([protocol])
     host, _, port = node.peer_address.rpartition(":")
     with context.wrap_socket(socket.create_connection((host, int(port)), timeout=30)) as connection:
-        # In TLS 1.3 the verdict comes after the handshake. Who is let in is sent away for this frame, which is too long, without an alert.
+        # In TLS 1.3 a client certificate is rejected only after the handshake, with an alert. An accepted client is
+        # instead disconnected without an alert, because this frame is too long.
         with suppress(OSError):
             connection.sendall(b"\xff" * 5)
         try:
@@ -129,7 +131,9 @@ def accepts(node: Node, shown: Path, protocol: str) -> bool:
 
 @contextmanager
 def load_without_retries(nodes: list[Node], bundle: Path) -> Iterator[None]:
-    """A client for each node writes and reads all the time. It reads the bundle for each connection, and never repeats a request."""
+    """Runs one client per node that writes and reads continuously. Each reloads the CA bundle for every connection, and
+    never retries a request.
+    """
     is_over = threading.Event()
 
     def work(node: Node) -> int:
@@ -162,33 +166,33 @@ def load_without_retries(nodes: list[Node], bundle: Path) -> Iterator[None]:
 
 
 @LONG
-def test_after_new_seals_keys_and_authority_an_old_snapshot_makes_no_session_and_no_certificate(make_node, tmp_path):
+def test_old_snapshot_yields_no_valid_credentials_after_seals_keys_and_ca_are_replaced(make_node, tmp_path):
     production = make_node(peer_address=f"127.0.0.1:{free_ports(1)[0]}").start()
     snapshot = OldSnapshot(production, tmp_path / "old")
     try:
         copy = snapshot.restore().start()
-        session, certificate = snapshot.root_session(time.time(), time.time() + 3_600), credential(copy)
+        session, certificate = snapshot.root_session(time.time(), time.time() + 3_600), export_peer_credential(copy)
 
-        def works() -> list[bool]:
-            return [is_accepted(production, session), accepts(production, certificate, BETWEEN_NODES), is_trusted(copy, production.ca_file)]
+        def old_credentials_work() -> list[bool]:
+            return [is_accepted(production, session), accepts_certificate(production, certificate, PEER_ALPN), is_trusted(copy, production.ca_file)]
 
-        assert works() == [True] * 3
+        assert old_credentials_work() == [True] * 3
         replace_seal(production, tmp_path / "new-seal.key")
         operate(production, "operator", "rotate-keys", "--end-sessions")
         rotate(production)
         rotate(production, "--finish")
-        assert works() == [False] * 3
+        assert old_credentials_work() == [False] * 3
     finally:
         snapshot.end()
 
 
-def test_no_request_fails_and_a_restored_copy_is_accepted_nowhere(cluster, tmp_path):
+def test_ca_rotation_fails_no_request_and_locks_out_a_restored_copy(cluster, tmp_path):
     first, second, _ = cluster.nodes
-    copy = restored(first, tmp_path / "copy")
-    of_copy = credential(copy)
+    copy = restore_copy(first, tmp_path / "copy")
+    copy_credential = export_peer_credential(copy)
     old, bundle = shutil.copy(first.ca_file, tmp_path / "old.pem"), shutil.copy(first.ca_file, tmp_path / "bundle.pem")
-    assert all(accepts(node, of_copy, BETWEEN_NODES) for node in cluster.nodes)
-    assert "no rotation" in refused(first, "--finish")
+    assert all(accepts_certificate(node, copy_credential, PEER_ALPN) for node in cluster.nodes)
+    assert "no rotation" in rotate_error(first, "--finish")
 
     with load_without_retries(cluster.nodes, bundle), first.connect(timeout=120) as idle:
         assert "--finish" in rotate(first)
@@ -206,7 +210,7 @@ def test_no_request_fails_and_a_restored_copy_is_accepted_nowhere(cluster, tmp_p
     assert "authority_rotation" not in status(first)
     for node in cluster.nodes:
         assert authorities(node) == both[1:] and is_trusted(node, first.ca_file) and not is_trusted(node, old)
-        assert not accepts(node, of_copy, BETWEEN_NODES) and accepts(node, credential(second), BETWEEN_NODES)
+        assert not accepts_certificate(node, copy_credential, PEER_ALPN) and accepts_certificate(node, export_peer_credential(second), PEER_ALPN)
     try:
         assert is_trusted(copy.start(), old) and not is_trusted(copy, first.ca_file)
     finally:
@@ -214,7 +218,7 @@ def test_no_request_fails_and_a_restored_copy_is_accepted_nowhere(cluster, tmp_p
     for action in ("BeginAuthorityRotation", "NewAuthorityTrusted", "FinishAuthorityRotation", "NewAuthorityInUse", "OldAuthorityDropped"):
         assert audit.awaited(first, action)
 
-    # It replays the whole rotation from the log.
+    # A node that joins now replays the whole rotation from the log.
     late = cluster.join()
     assert authorities(late) == both[1:]
     cluster.wait_until_healthy()
@@ -222,14 +226,14 @@ def test_no_request_fails_and_a_restored_copy_is_accepted_nowhere(cluster, tmp_p
 
 
 @LONG
-def test_it_waits_for_a_node_that_is_down_and_outlives_its_leader(cluster):
+def test_ca_rotation_waits_for_a_stopped_node_and_survives_a_leader_crash(cluster):
     leader, (watcher, absent) = cluster.leader_and_others()
     number = cluster.number(absent)
     absent.kill()
     rotate(watcher, "--no-wait")
-    reached(watcher, phase="trusting", waiting_for_nodes=[number])
+    wait_for_rotation_status(watcher, phase="trusting", waiting_for_nodes=[number])
     assert f"It waits for node {number} " in conclave("cluster", "status", "--data-dir", watcher.data).stdout
-    assert f"lock out node {number} " in refused(watcher, "--finish")
+    assert f"lock out node {number} " in rotate_error(watcher, "--finish")
     absent.start(same_port=True)
     assert len(authorities(cluster.join())) == 2
     cluster.wait_until_healthy()
@@ -241,7 +245,7 @@ def test_it_waits_for_a_node_that_is_down_and_outlives_its_leader(cluster):
     leader.kill()
     wait_for(lambda: status(watcher).get("leader") not in (None, number), START_SECONDS, "another leader", every=0.2)
     assert number in status(watcher)["authority_rotation"]["waiting_for_nodes"]
-    assert "second step" in refused(watcher)
+    assert "second step" in rotate_error(watcher)
     leader.start(same_port=True, wait=False)
     wait_for(lambda: "authority_rotation" not in status(watcher), START_SECONDS, "the next leader to finish", every=0.2)
     cluster.wait_until_healthy()
@@ -249,22 +253,22 @@ def test_it_waits_for_a_node_that_is_down_and_outlives_its_leader(cluster):
 
 
 @LONG
-def test_a_paired_region_follows_and_refuses_a_restored_copy(regions, tmp_path, value):
+def test_paired_region_trusts_the_new_ca_and_rejects_a_restored_copy(regions, tmp_path, value):
     home, away = regions.home, regions.away
     regions.replicated("before", value)
-    copy = restored(home, tmp_path / "copy")
-    of_copy = credential(copy)
-    assert accepts(away, of_copy, BETWEEN_REGIONS)
+    copy = restore_copy(home, tmp_path / "copy")
+    copy_credential = export_peer_credential(copy)
+    assert accepts_certificate(away, copy_credential, REGION_ALPN)
 
     regions.operate(home, "pause", AWAY)
     rotate(home, "--no-wait")
-    reached(home, waiting_for_nodes=[], waiting_for_regions=[AWAY])
-    assert f"lock out region {AWAY} (it is paused" in refused(home, "--finish")
+    wait_for_rotation_status(home, waiting_for_nodes=[], waiting_for_regions=[AWAY])
+    assert f"lock out region {AWAY} (it is paused" in rotate_error(home, "--finish")
     regions.cut()
     regions.operate(home, "resume", AWAY)
-    assert f"lock out region {AWAY} (it has not confirmed" in refused(home, "--finish")
+    assert f"lock out region {AWAY} (it has not confirmed" in rotate_error(home, "--finish")
     regions.heal()
-    # Both rotate at once, and may be paired again meanwhile.
+    # Both regions rotate at the same time, and can be paired again during the rotation.
     rotate(away)
     rotate(home)
     regions.pair(home, away)
@@ -272,7 +276,7 @@ def test_a_paired_region_follows_and_refuses_a_restored_copy(regions, tmp_path, 
     rotate(home, "--finish")
     wait_for(lambda: "authority_rotation" not in status(away), START_SECONDS, "the other region to finish", every=0.2)
 
-    assert not accepts(away, of_copy, BETWEEN_REGIONS) and accepts(away, credential(home), BETWEEN_REGIONS)
+    assert not accepts_certificate(away, copy_credential, REGION_ALPN) and accepts_certificate(away, export_peer_credential(home), REGION_ALPN)
     for node, other in ((home, away), (away, home)):
         members = {"Name": node.region, "SecretString": value, "ClientRequestToken": new_token(), "AddReplicaRegions": [{"Region": other.region}]}
         assert node.call("CreateSecret", members).status == 200
@@ -280,29 +284,29 @@ def test_a_paired_region_follows_and_refuses_a_restored_copy(regions, tmp_path, 
 
 
 @LONG
-def test_a_region_that_cannot_be_dialled_rotates_and_follows(tmp_path, make_node):
-    hidden, open_one = (make_node(region=region).start() for region in (HOME, AWAY))
+def test_ca_rotation_works_with_an_outbound_only_region(tmp_path, make_node):
+    outbound_only, reachable = (make_node(region=region).start() for region in (HOME, AWAY))
     token = tmp_path / "token"
     token.touch(0o600)
-    token.write_text(operate(open_one, "region", "token", "create"))
-    address = wait_for(lambda: (found := status(open_one)["nodes"][0]["peer_address"]) != "127.0.0.1:8444" and found, START_SECONDS, "its address")
-    operate(hidden, "region", "add", AWAY, "--endpoint", address, "--token-file", token, "--own-endpoint", "none")
-    for node in (hidden, open_one):
+    token.write_text(operate(reachable, "region", "token", "create"))
+    address = wait_for(lambda: (found := status(reachable)["nodes"][0]["peer_address"]) != "127.0.0.1:8444" and found, START_SECONDS, "its address")
+    operate(outbound_only, "region", "add", AWAY, "--endpoint", address, "--token-file", token, "--own-endpoint", "none")
+    for node in (outbound_only, reachable):
         rotate(node)
         rotate(node, "--finish")
     members = {"Name": "s", "SecretString": new_value(), "ClientRequestToken": new_token(), "AddReplicaRegions": [{"Region": HOME}]}
-    assert open_one.call("CreateSecret", members).status == 200
-    wait_for(lambda: hidden.call("GetSecretValue", {"SecretId": "s"}).status == 200, START_SECONDS, "the replica")
+    assert reachable.call("CreateSecret", members).status == 200
+    wait_for(lambda: outbound_only.call("GetSecretValue", {"SecretId": "s"}).status == 200, START_SECONDS, "the replica")
 
 
 @LONG
-def test_the_old_authority_stays_while_a_region_runs_the_last_release(tmp_path, value):
+def test_old_ca_stays_while_a_region_runs_an_older_release(tmp_path, value):
     regions = Regions(tmp_path, away_binary=previous("--0.8"))
     try:
         rotate(regions.home, "--no-wait")
-        reached(regions.home, waiting_for_nodes=[])
+        wait_for_rotation_status(regions.home, waiting_for_nodes=[])
         regions.replicated("meanwhile", value)
-        assert f"lock out region {AWAY}" in refused(regions.home, "--finish")
+        assert f"lock out region {AWAY}" in rotate_error(regions.home, "--finish")
         regions.away.stop()
         regions.away.binary = regions.home.binary
         regions.start(regions.away)
@@ -312,11 +316,11 @@ def test_the_old_authority_stays_while_a_region_runs_the_last_release(tmp_path, 
 
 
 @LONG
-def test_new_keys_and_a_restore_between_the_steps_keep_both_authorities(own_node, tmp_path):
+def test_both_cas_survive_key_rotation_and_restore_between_the_steps(own_node, tmp_path):
     rotate(own_node)
     both = authorities(own_node)
     operate(own_node, "operator", "rotate-keys")
-    copy = restored(own_node, tmp_path / "copy")
+    copy = restore_copy(own_node, tmp_path / "copy")
     try:
         assert authorities(copy.start()) == both
         rotate(copy, "--finish")
@@ -337,16 +341,16 @@ def test_the_survivor_of_a_lost_majority_finishes_the_rotation(cluster):
     cluster.nodes = [survivor.start(same_port=True, wait=False)]
     wait_for(lambda: authorities(survivor) == new, START_SECONDS, "the old authority to be dropped", every=0.2)
     wait_for(lambda: "authority_rotation" not in status(survivor), START_SECONDS, "the end", every=0.2)
-    assert authorities(cluster.join()) == new and not accepts(survivor, credential(lost[0]), BETWEEN_NODES)
+    assert authorities(cluster.join()) == new and not accepts_certificate(survivor, export_peer_credential(lost[0]), PEER_ALPN)
 
 
-def test_it_is_refused_until_the_upgrade_is_active(tmp_path):
-    unpack(LEFT / "0.8.0.tar.xz", tmp_path)
+def test_ca_rotation_is_refused_until_the_upgrade_is_active(tmp_path):
+    unpack(FIXTURES / "0.8.0.tar.xz", tmp_path)
     node = Node(tmp_path)
     node.secret_access_key = (tmp_path / "access-key").read_text()
     operate(node, "cluster", "upgrade", "--hold")
     try:
-        assert "every node runs release 0.9.0" in refused(node.start())
+        assert "every node runs release 0.9.0" in rotate_error(node.start())
         operate(node, "cluster", "upgrade", "--activate")
         rotate(node)
         assert len(authorities(node)) == 2

@@ -1,4 +1,4 @@
-"""`conclave operator rotate-keys`: a cluster gets new keys while it serves, and the old ones are gone."""
+"""`conclave operator rotate-keys` replaces a cluster's keys without downtime, and destroys the old keys."""
 from __future__ import annotations
 
 import json
@@ -10,7 +10,7 @@ import pytest
 
 from support import audit, identities
 from support.cluster import Cluster
-from support.contents import everything, plain
+from support.contents import all_secrets, as_json
 from support.keyring import FINGERPRINT, Keys, contents, memory
 from support.keys import make_key
 from support.load import Load
@@ -18,7 +18,7 @@ from support.marks import LONG
 from support.node import START_SECONDS, Node, new_token, new_value
 from support.operator import conclave, refusal
 from support.regions import AWAY, HOME, Regions
-from support.release import LEFT, has_one_state, unpack
+from support.release import FIXTURES, has_one_state, unpack
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("kernel"), pytest.mark.timeout(400)]
@@ -47,12 +47,12 @@ def status(node: Node) -> dict:
     return json.loads(audit.run(node, "cluster", "status").stdout)
 
 
-def reached(node: Node, what: str, condition: Callable[[dict], Any]) -> None:
+def wait_for_key_status(node: Node, what: str, condition: Callable[[dict], Any]) -> None:
     wait_for(lambda: condition(status(node)["keys"]), 2 * START_SECONDS, what, every=0.05)
 
 
-def finished(node: Node, term: int) -> None:
-    reached(node, "the rotation to end", lambda keys: keys["phase"] == "idle" and keys["term"] >= term)
+def wait_until_rotated(node: Node, term: int) -> None:
+    wait_for_key_status(node, "the rotation to end", lambda keys: keys["phase"] == "idle" and keys["term"] >= term)
 
 
 def read(client: Any, name: str) -> str:
@@ -60,18 +60,18 @@ def read(client: Any, name: str) -> str:
 
 
 def count_values(node: Node, prefix: str) -> int:
-    """Reads them all."""
-    client, asked, count = node.client(), {"Filters": [{"Key": "name", "Values": [prefix]}]}, 0
+    """Reads every secret with that name prefix, and returns how many values were read."""
+    client, query, count = node.client(), {"Filters": [{"Key": "name", "Values": [prefix]}]}, 0
     while True:
-        page = client.batch_get_secret_value(**asked)
+        page = client.batch_get_secret_value(**query)
         count += len(page["SecretValues"])
         if "NextToken" not in page:
             return count
-        asked["NextToken"] = page["NextToken"]
+        query["NextToken"] = page["NextToken"]
 
 
 @LONG
-def test_all_that_worked_works_under_the_new_keys(make_node, tmp_path):
+def test_data_and_credentials_still_work_after_key_rotation(make_node, tmp_path):
     node = make_node(options=["--audit", "true"]).start()
     client = node.client()
     user = identities.fill(node, tmp_path)
@@ -80,7 +80,7 @@ def test_all_that_worked_works_under_the_new_keys(make_node, tmp_path):
     puts = [{"SecretId": "versions", "SecretString": new_value(), "ClientRequestToken": new_token()} for _ in range(4)]
     for put in puts:
         client.put_secret_value(**put)
-    expected, page, old = everything(client), client.list_secrets(MaxResults=1), Keys(node.data)
+    expected, page, old = all_secrets(client), client.list_secrets(MaxResults=1), Keys(node.data)
     operate(node, "operator", "snapshot", "save", tmp_path / "before")
 
     assert "destroyed the old ones" in rotate(node)
@@ -88,10 +88,10 @@ def test_all_that_worked_works_under_the_new_keys(make_node, tmp_path):
     new = Keys(node.data)
     assert new.names[:-1] == ["aws/secretsmanager/2", "domain/2", FINGERPRINT, "kek/iam/2"]
     assert old.found_in(iter(new.held.values())) == {FINGERPRINT}
-    assert everything(client) == expected
+    assert all_secrets(client) == expected
     assert client.list_secrets(NextToken=page["NextToken"])["SecretList"]
     assert client.put_secret_value(**puts[-1])["VersionId"] == puts[-1]["ClientRequestToken"]
-    # It writes the user's access keys again, from the node's memory.
+    # UpdateUser rewrites the user's access keys from the node's in-memory copy.
     node.client(service="iam").update_user(UserName="ann", NewPath="/moved/")
     for credentials in (user, session):
         identities.as_somebody(node, credentials).put_secret_value(SecretId="shared", SecretString="b")
@@ -108,27 +108,27 @@ def test_all_that_worked_works_under_the_new_keys(make_node, tmp_path):
     assert read(identities.as_somebody(node.start(), user), "back") == puts[-1]["SecretString"]
     operate(node, "audit", "verify")
 
-    # Nothing would open that snapshot.
+    # With a wrong seal key, saving is refused, since the snapshot could never be opened.
     (node.data / "seal.key").write_bytes(b"x" * 32)
     assert "does not open" in refusal(conclave("operator", "snapshot", "save", tmp_path / "after", "--data-dir", node.data))
 
 
-def test_what_the_first_release_left_gets_new_keys_after_its_upgrade(tmp_path):
-    told, node = unpack(min(LEFT.glob("*.tar.xz")), tmp_path), Node(tmp_path)
+def test_data_of_the_first_release_can_be_rekeyed_after_the_upgrade(tmp_path):
+    recorded, node = unpack(min(FIXTURES.glob("*.tar.xz")), tmp_path), Node(tmp_path)
     node.secret_access_key = (tmp_path / "access-key").read_text()
     operate(node, "cluster", "upgrade", "--hold")
     try:
         assert "upgrade" in refusal(conclave("operator", "rotate-keys", "--data-dir", node.start().data))
         operate(node, "cluster", "upgrade", "--activate")
         rotate(node)
-        found = plain(everything(node.client()))
-        assert all(found[name] == secret for name, secret in told["contents"].items() if "values" in secret)
+        found = as_json(all_secrets(node.client()))
+        assert all(found[name] == secret for name, secret in recorded["contents"].items() if "values" in secret)
     finally:
         node.end()
 
 
 @LONG
-def test_the_leader_is_killed_in_the_middle_of_the_rewrap_and_nodes_join(cluster, tmp_path):
+def test_key_rotation_survives_a_leader_crash_and_joins_during_the_rewrap(cluster, tmp_path):
     leader, (watcher, _) = cluster.leader_and_others()
     with leader.connect(timeout=60) as connection:
         for batch in range(250):
@@ -137,20 +137,20 @@ def test_the_leader_is_killed_in_the_middle_of_the_rewrap_and_nodes_join(cluster
             assert [connection.read_answer().status for _ in bodies] == [200] * 8
     load = Load(cluster)
     rotate(watcher, "--no-wait")
-    reached(watcher, "the rewrap", lambda keys: keys["term"] > 1 and keys.get("rows_done", 100) >= 100)
+    wait_for_key_status(watcher, "the rewrap", lambda keys: keys["term"] > 1 and keys.get("rows_done", 100) >= 100)
     leader.kill()
     operate(watcher, "operator", "snapshot", "save", tmp_path / "meanwhile", "--local")
 
     dead = cluster.number(leader)
-    reached(watcher, "the next leader to finish the rewrap", lambda keys: "rows_done" not in keys and keys["waiting_for"] == [dead])
+    wait_for_key_status(watcher, "the next leader to finish the rewrap", lambda keys: "rows_done" not in keys and keys["waiting_for"] == [dead])
     assert f"It waits for node {dead}." in conclave("cluster", "status", "--data-dir", watcher.data).stdout
     cluster.join([watcher.peer_address])
     leader.start(same_port=True)
-    finished(watcher, 2)
+    wait_until_rotated(watcher, 2)
     load.goes_on()
     load.end()
 
-    # After a start, the logs have their old entries again. The new node has no key for them.
+    # After a restart, the logs contain their old entries again. A node that joins now has no key for those entries.
     for node in cluster.nodes:
         node.kill()
     for node in cluster.nodes:
@@ -163,39 +163,39 @@ def test_the_leader_is_killed_in_the_middle_of_the_rewrap_and_nodes_join(cluster
     wait_for(lambda: has_one_state(status(late)), START_SECONDS, "one state", every=0.2)
     assert count_values(late, "many/") == 2_000
 
-    # The snapshot from the middle has both sets of keys, and the rotation goes on in it.
+    # The snapshot taken during the rotation has both sets of keys, and the rotation resumes after a restore.
     cluster.end()
     restored = Node(tmp_path / "restored", options=["--seal-key-file", str(watcher.data / "seal.key")])
     restored.secret_access_key = watcher.secret_access_key
     cluster.nodes = [restored]
     operate(restored, "operator", "snapshot", "restore", tmp_path / "meanwhile", *restored.options)
-    finished(restored.start(), 2)
+    wait_until_rotated(restored.start(), 2)
     assert count_values(restored, "many/") == 2_000
 
 
 @LONG
-def test_a_lost_node_holds_the_rotation_up_and_a_survivor_finishes_it(cluster, tmp_path):
+def test_lost_node_blocks_the_rotation_until_a_survivor_recovers(cluster, tmp_path):
     leader, (survivor, lost) = cluster.leader_and_others()
     value, number = new_value(), cluster.number(lost)
     leader.client().create_secret(Name="kept", SecretString=value)
     lost.kill()
-    # What a command sees that reads the keyring just before the rotation, and asks the node just after.
+    # Simulates a command that reads the keyring just before the rotation, and contacts the node just after it begins.
     early = shutil.copytree(survivor.data, tmp_path / "early", ignore=lambda _, names: set(names) - {"keyring", "seal.key"})
     (early / "admin.sock").symlink_to(survivor.data / "admin.sock")
     rotate(leader, "--no-wait")
-    reached(survivor, "the others to have the keys", lambda keys: (keys["phase"], keys["term"], keys["waiting_for"]) == ("spreading", 1, [number]))
+    wait_for_key_status(survivor, "the others to have the keys", lambda keys: (keys["phase"], keys["term"], keys["waiting_for"]) == ("spreading", 1, [number]))
     assert "try again" in refusal(conclave("operator", "snapshot", "save", tmp_path / "snapshot", "--data-dir", early))
     assert audit.metrics(survivor)["conclave_keys_rotating"] == 1
     cluster.end()
     operate(survivor, "cluster", "recover", "--accept-data-loss")
     cluster.nodes = [survivor.start(same_port=True)]
-    finished(survivor, 2)
+    wait_until_rotated(survivor, 2)
     assert audit.metrics(survivor)["conclave_keys_rotating"] == 0
     assert read(cluster.join().client(), "kept") == value
 
 
 @LONG
-def test_paired_regions_go_on(tmp_path):
+def test_replication_continues_through_key_rotation(tmp_path):
     regions = Regions(tmp_path)
     try:
         regions.operate(regions.away, "accounts", "follow", HOME)
@@ -204,7 +204,8 @@ def test_paired_regions_go_on(tmp_path):
         iam.create_user(UserName="ann")
         user = iam.create_access_key(UserName="ann")["AccessKey"]
         regions.replicated("before", "a")
-        # Its second version waits through both rotations.
+        # The second version of this secret stays undelivered during both key rotations, because the replica's KMS key
+        # is disabled.
         home, kms, key = regions.home.client(), regions.away.client(service="kms"), make_key(regions.away)
         home.create_secret(Name="own", SecretString="a", AddReplicaRegions=[{"Region": AWAY, "KmsKeyId": key}])
         regions.wait_for_status("own", "InSync")
@@ -213,58 +214,60 @@ def test_paired_regions_go_on(tmp_path):
         for node in regions.nodes:
             rotate(node, "--no-wait")
         for node in regions.nodes:
-            finished(node, 2)
+            wait_until_rotated(node, 2)
         regions.replicated("after", "b")
         kms.enable_key(KeyId=key)
         home.put_secret_value(SecretId="own", SecretString="c")
         regions.wait_for_status("own", "InSync")
         assert regions.away.client().get_secret_value(SecretId="own", VersionStage="AWSPREVIOUS")["SecretString"] == "b"
         iam.put_user_policy(UserName="ann", PolicyName="read", PolicyDocument=identities.document("secretsmanager:*", Resource="*"))
-        there = regions.away.client(service="iam")
-        wait_for(lambda: there.list_user_policies(UserName="ann")["PolicyNames"], START_SECONDS, "the policy to arrive")
+        away_iam = regions.away.client(service="iam")
+        wait_for(lambda: away_iam.list_user_policies(UserName="ann")["PolicyNames"], START_SECONDS, "the policy to arrive")
         assert [read(identities.as_somebody(regions.away, user), name) for name in ("before", "after")] == ["a", "b"]
     finally:
         regions.end()
 
 
-def under_own_key(node: Node, name: str) -> tuple[str, str, dict]:
-    """A new KMS key, the reference of its material, and a secret under it that was read."""
+def create_with_own_key(node: Node, name: str) -> tuple[str, str, dict]:
+    """Creates a KMS key and a secret under it, and reads the secret once. Returns the key ID, the name of the key's
+    material, and the secret.
+    """
     key = node.client(service="kms").create_key()["KeyMetadata"]["KeyId"]
     secret = node.client().create_secret(Name=name, SecretString="a", KmsKeyId=key)
     assert read(node.client(), name) == "a"
     return key, f"kms/{node.account}/{key}/1", secret
 
 
-def test_no_remaining_key_opens_a_secret_whose_key_was_deleted(make_node):
+def test_no_remaining_key_decrypts_a_secret_whose_kms_key_was_deleted(make_node):
     node = make_node(options=["--short-schedules", "true"]).start()
-    key, deleted, secret = under_own_key(node, "lost")
-    _, kept, other = under_own_key(node, "kept")
+    key, deleted, secret = create_with_own_key(node, "lost")
+    _, kept, other = create_with_own_key(node, "kept")
     old = Keys(node.data)
     node.client(service="kms", check_parameters=False).schedule_key_deletion(KeyId=key, PendingWindowInDays=0)
-    finished(node, 2)
+    wait_until_rotated(node, 2)
     assert read(node.client(), "kept") == "a"
     assert node.call("GetSecretValue", {"SecretId": "lost"}).status == 400
     node.stop()
 
     remaining = Keys(node.data)
-    assert remaining.dig_up(kept) and remaining.open_data_key(kept, other)
-    assert not remaining.dig_up(deleted) and not remaining.open_data_key(deleted, secret)
-    assert old.dig_up(deleted) and old.open_data_key(deleted, secret), "the search finds the remnants: without the rotation they would open"
+    assert remaining.recover_key(kept) and remaining.open_data_key(kept, other)
+    assert not remaining.recover_key(deleted) and not remaining.open_data_key(deleted, secret)
+    assert old.recover_key(deleted) and old.open_data_key(deleted, secret), "the search finds the remnants: without the rotation they would open"
 
 
 @LONG
-def test_keys_are_in_no_file_and_no_core_dump_and_old_ones_leave_memory(cluster, tmp_path):
+def test_keys_stay_out_of_files_and_core_dumps_and_old_keys_are_wiped(cluster, tmp_path):
     first = cluster.nodes[0]
-    _, material, _ = under_own_key(first, "own")
+    _, material, _ = create_with_own_key(first, "own")
     first.client().create_secret(Name="default", SecretString="a")
-    # The first keys reach a node as it joins, the second over a link.
+    # A node receives the first keys when it joins, and later keys over a peer link.
     generations = [Keys(first.data)]
     for _ in range(2):
         rotate(first)
         generations.append(Keys(first.data))
         assert {read(node.client(), name) for node in cluster.nodes for name in ("own", "default")} == {"a"}
     *old, new = generations
-    assert new.dig_up(material)
+    assert new.recover_key(material)
     operate(first, "operator", "snapshot", "save", tmp_path / "snapshot")
     files = list(contents(tmp_path))
     assert not [name for keys in generations for name in keys.found_in(iter(files))]

@@ -1,4 +1,4 @@
-"""RotateSecret and CancelRotateSecret (behaviour 3.13, 3.14), and `conclave rotation`. The tests play the runner."""
+"""RotateSecret and CancelRotateSecret (behaviour 3.13, 3.14), and `conclave rotation`. The tests act as the runner."""
 from __future__ import annotations
 
 import json
@@ -28,40 +28,40 @@ def function(node):
 
 @pytest.fixture
 def token(sm, secret, name, function):
-    """Of a rotation that has begun."""
+    """Starts a rotation, and returns its token, which is the ID of the pending version."""
     return sm.rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30})["VersionId"]
 
 
-def play(node, function, value, steps=STEPS):
+def run_steps(node, function, value, steps=STEPS):
     for step in steps:
         turn = Turn(node, function)
         assert turn.event["Step"] == step
         turn.work(value).end()
 
 
-def test_four_steps_and_the_labels_that_they_leave(node, sm, secret, name, function, token):
+def test_rotation_runs_four_steps_and_moves_the_labels(node, sm, secret, name, function, token):
     assert labels(sm, name) == {secret["VersionId"]: {"AWSCURRENT"}, token: {"AWSPENDING"}}
     assert versions(sm, name)[token]["VersionStages"] == ["AWSPENDING"]
     with refusal("ResourceNotFoundException"):
         sm.get_secret_value(SecretId=name, VersionId=token, VersionStage="AWSPENDING")
     assert "LastRotatedDate" not in sm.describe_secret(SecretId=name)
 
-    play(node, function, new_value())
+    run_steps(node, function, new_value())
     assert labels(sm, name) == {secret["VersionId"]: {"AWSPREVIOUS"}, token: {"AWSCURRENT", "AWSPENDING"}}
     for shown in (sm.describe_secret(SecretId=name), *sm.list_secrets(Filters=[{"Key": "name", "Values": [name]}])["SecretList"]):
         assert (shown["RotationEnabled"], shown["RotationLambdaARN"], shown["RotationRules"]) == (True, function, {"AutomaticallyAfterDays": 30})
         last = shown["LastRotatedDate"].astimezone(timezone.utc)
         assert shown["NextRotationDate"] == last.replace(hour=23, minute=59, second=59, microsecond=0) + timedelta(30)
 
-    # The same request again does nothing; another one rotates with what is stored.
+    # Repeating the same request does nothing. A new request rotates with the stored configuration.
     assert sm.rotate_secret(SecretId=name, ClientRequestToken=token)["VersionId"] == token and not receive(node, function)
     second = sm.rotate_secret(SecretId=name)["VersionId"]
     assert labels(sm, name) == {secret["VersionId"]: {"AWSPREVIOUS"}, token: {"AWSCURRENT"}, second: {"AWSPENDING"}}
 
 
-def test_a_failed_step_keeps_the_current_value_and_is_tried_again(node, sm, secret, name, function, token):
+def test_failed_step_keeps_the_current_value_and_is_retried(node, sm, secret, name, function, token):
     new = new_value()
-    play(node, function, new, STEPS[:1])
+    run_steps(node, function, new, STEPS[:1])
     Turn(node, function).end(error=f"cannot set '{new}'\x1b[2J")
     assert labels(sm, name) == {secret["VersionId"]: {"AWSCURRENT"}, token: {"AWSPENDING"}}
     assert "setSecret failed: Error: cannot set '***' [2J" in command(node, "rotation", "show", name).stdout
@@ -69,14 +69,14 @@ def test_a_failed_step_keeps_the_current_value_and_is_tried_again(node, sm, secr
         sm.rotate_secret(SecretId=name)
     assert sm.rotate_secret(SecretId=name, ClientRequestToken=token)["VersionId"] == token
     assert command(node, "rotation", "retry", name).returncode == 0
-    play(node, function, new)
+    run_steps(node, function, new)
     shown = json.loads(command(node, "rotation", "show", name, "--format", "json").stdout)
     assert (shown["state"], shown.get("last_error"), sm.get_secret_value(SecretId=name)["VersionId"]) == ("idle", None, token)
     assert name in command(node, "rotation", "list").stdout
     assert "No rotation of this secret is under way" in sentence(command(node, "rotation", "retry", name))
 
 
-def test_of_calls_at_once_one_begins(node, secret, name, function):
+def test_only_one_of_several_concurrent_calls_starts_a_rotation(node, secret, name, function):
     def rotate(_):
         return node.call("RotateSecret", {"SecretId": name, "RotationLambdaARN": function, "ClientRequestToken": new_token()}).status
 
@@ -85,28 +85,28 @@ def test_of_calls_at_once_one_begins(node, secret, name, function):
         assert sum(len(found) for found in pool.map(lambda _: receive(node, function), range(4))) == 1
 
 
-def test_a_runner_whose_answer_was_lost_gets_the_same_again(node, function, token):
+def test_repeated_receipt_id_returns_the_same_invocation(node, function, token):
     receipt = new_token()
     assert receive(node, function, receipt=receipt)[0]["Id"] == receive(node, function, receipt=receipt)[0]["Id"]
 
 
-def test_a_cancelled_rotation_goes_on_under_its_old_token(node, sm, name, function, token):
+def test_cancelled_rotation_resumes_with_its_old_token(node, sm, name, function, token):
     new = new_value()
-    play(node, function, new, STEPS[:2])
+    run_steps(node, function, new, STEPS[:2])
     before = labels(sm, name)
     assert sm.cancel_rotate_secret(SecretId=name)["VersionId"] == token
     shown = sm.describe_secret(SecretId=name)
     assert (shown["RotationEnabled"], shown["RotationLambdaARN"], "NextRotationDate" in shown) == (False, function, False)
     assert labels(sm, name) == before and not receive(node, function)
     assert sm.rotate_secret(SecretId=name)["VersionId"] == token
-    play(node, function, new)
+    run_steps(node, function, new)
     assert sm.get_secret_value(SecretId=name)["SecretString"] == new
 
 
 @pytest.mark.parametrize("done", [0, 1], ids=["without a value", "with one"])
 @pytest.mark.parametrize("way", ["label", "value", "command"])
-def test_ways_out_of_a_rotation(node, sm, name, function, token, way, done):
-    play(node, function, new_value(), STEPS[:done])
+def test_rotation_is_abandoned_by_label_removal_new_value_or_command(node, sm, name, function, token, way, done):
+    run_steps(node, function, new_value(), STEPS[:done])
     if way == "label":
         sm.update_secret_version_stage(SecretId=name, VersionStage="AWSPENDING", RemoveFromVersionId=token)
     elif way == "value":
@@ -118,7 +118,7 @@ def test_ways_out_of_a_rotation(node, sm, name, function, token, way, done):
     assert sm.rotate_secret(SecretId=name)["VersionId"] != token
 
 
-def test_a_deletion_switches_rotation_off(node, sm, name, function, token):
+def test_deleting_a_secret_disables_rotation(node, sm, name, function, token):
     turn = Turn(node, function)
     sm.delete_secret(SecretId=name)
     turn.end()
@@ -126,7 +126,7 @@ def test_a_deletion_switches_rotation_off(node, sm, name, function, token):
     assert (sm.describe_secret(SecretId=name)["RotationEnabled"], rotation(node, name)["State"], receive(node, function)) == (False, "paused", [])
 
 
-def test_a_rotation_for_later_is_tested_on_a_copy(node, sm, secret, name, value, function):
+def test_deferred_rotation_runs_the_test_step_on_a_copy(node, sm, secret, name, value, function):
     rules = {"ScheduleExpression": "cron(0 16 ? * SAT *)", "Duration": "3h"}
     sm.rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules=rules, RotateImmediately=False)
     turn = Turn(node, function)
@@ -141,24 +141,24 @@ def test_a_rotation_for_later_is_tested_on_a_copy(node, sm, secret, name, value,
 
 
 @pytest.mark.parametrize("expression", ["rate(3 hours)", "rate(30 seconds)", "cron(5 1 * * ? *)", "daily"])
-def test_what_is_no_schedule_sets_nothing(sm, secret, name, function, expression):
+def test_invalid_schedule_changes_nothing(sm, secret, name, function, expression):
     with refusal("InvalidParameterException", containing=["Invalid rotation schedule."]):
         sm.rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules={"ScheduleExpression": expression})
     assert "RotationEnabled" not in sm.describe_secret(SecretId=name)
 
 
 @LONG
-def test_a_replica_follows_a_rotation_and_has_none_of_its_own(tmp_path, name, value):
+def test_replica_follows_rotations_but_cannot_rotate_itself(tmp_path, name, value):
     regions = Regions(tmp_path)
     try:
         home, away, function = regions.home.client(), regions.away.client(), register(regions.home)
         home.create_secret(Name=name, SecretString="old", AddReplicaRegions=[{"Region": AWAY}])
         regions.wait_for_status(name, "InSync")
         home.rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 1})
-        play(regions.home, function, value)
+        run_steps(regions.home, function, value)
         wait_for(lambda: away.get_secret_value(SecretId=name)["SecretString"] == value, ARRIVES_SECONDS, "the new value")
-        here, there = home.describe_secret(SecretId=name), away.describe_secret(SecretId=name)
-        assert all(here[member] == there[member] for member in ("RotationEnabled", "RotationRules", "LastRotatedDate"))
+        primary, replica = home.describe_secret(SecretId=name), away.describe_secret(SecretId=name)
+        assert all(primary[member] == replica[member] for member in ("RotationEnabled", "RotationRules", "LastRotatedDate"))
         assert "NextTryDate" not in rotation(regions.away, name)
         for change in (away.rotate_secret, away.cancel_rotate_secret):
             with refusal("InvalidParameterException", containing=["not permitted on a replica"]):
@@ -169,10 +169,10 @@ def test_a_replica_follows_a_rotation_and_has_none_of_its_own(tmp_path, name, va
         regions.end()
 
 
-# ---------------------------------------------------------------- who may
+# ---------------------------------------------------------------- permissions
 
 
-def test_a_step_writes_its_own_secret_alone(node, sm, secret, name):
+def test_step_can_write_only_the_secret_that_it_rotates(node, sm, secret, name):
     function = register(node, Role=make_role(node, "*"))
     other = sm.create_secret(Name=new_name(), SecretString="other")["ARN"]
     sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
@@ -184,7 +184,7 @@ def test_a_step_writes_its_own_secret_alone(node, sm, secret, name):
         turn.client(service="iam").create_user(UserName="mine")
 
 
-def test_a_rotation_token_is_for_one_version_while_its_step_runs(node, sm, name, function, token):
+def test_rotation_token_is_valid_for_one_version_during_its_step(node, sm, name, function, token):
     turn = Turn(node, function)
     put = {"SecretId": name, "ClientRequestToken": token, "SecretString": "x", "VersionStages": ["AWSPENDING"]}
     put["RotationToken"] = turn.event["RotationToken"]
@@ -197,13 +197,13 @@ def test_a_rotation_token_is_for_one_version_while_its_step_runs(node, sm, name,
         sm.put_secret_value(**put)
 
 
-def test_the_caller_must_be_allowed_to_invoke_also_the_stored_function(node, name, token):
+def test_caller_needs_invoke_permission_even_for_the_stored_function(node, name, token):
     with refusal("AccessDeniedException", containing=["lambda:InvokeFunction"]):
         user_clients(node, "secretsmanager:*")().rotate_secret(SecretId=name, ClientRequestToken=token)
     user_clients(node, "secretsmanager:RotateSecret", "lambda:InvokeFunction")().rotate_secret(SecretId=name, ClientRequestToken=token)
 
 
-def test_the_permission_of_the_function_counts_at_each_step(node, sm, name, function, token):
+def test_function_policy_is_checked_at_each_step(node, sm, name, function, token):
     functions = node.client(service="lambda")
     other = sm.create_secret(Name=new_name())["ARN"]
     functions.remove_permission(FunctionName=function, StatementId="for-rotation")
@@ -215,15 +215,15 @@ def test_the_permission_of_the_function_counts_at_each_step(node, sm, name, func
     sm.rotate_secret(SecretId=other, RotationLambdaARN=function)
 
 
-def test_a_function_that_may_not_read_the_value_cannot_guess_it(node, sm, secret, name, value):
+def test_function_without_read_permission_cannot_probe_the_value_through_errors(node, sm, secret, name, value):
     function = register(node, Role=make_role(node, "secretsmanager:DescribeSecret"))
     token = sm.rotate_secret(SecretId=name, RotationLambdaARN=function)["VersionId"]
     Turn(node, function).end(error=f"guess {value}")
-    said = wait_for_event(node, name, token, "stepFailed")["Detail"]
-    assert "secretsmanager:GetSecretValue" in said and "guess" not in said
+    detail = wait_for_event(node, name, token, "stepFailed")["Detail"]
+    assert "secretsmanager:GetSecretValue" in detail and "guess" not in detail
 
 
-def test_a_policy_that_changes_meanwhile_counts(node, sm, name, function, token):
+def test_policy_change_applies_to_a_running_step(node, sm, name, function, token):
     turn = Turn(node, function)
     denial = {"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:PutSecretValue", "Resource": "*"}
     sm.put_resource_policy(SecretId=name, ResourcePolicy=policy(denial))
@@ -231,7 +231,7 @@ def test_a_policy_that_changes_meanwhile_counts(node, sm, name, function, token)
         turn.work(new_value())
 
 
-def test_a_role_can_be_held_to_the_secrets_of_its_function(node, sm, secret, name):
+def test_role_can_be_limited_to_the_secrets_that_its_function_rotates(node, sm, secret, name):
     role = make_role(node)
     function = register(node, Role=role)
     condition = {"StringEquals": {"secretsmanager:resource/AllowRotationLambdaArn": function}}
@@ -243,7 +243,7 @@ def test_a_role_can_be_held_to_the_secrets_of_its_function(node, sm, secret, nam
         turn.client().describe_secret(SecretId=sm.create_secret(Name=new_name())["ARN"])
 
 
-def test_a_check_names_what_is_missing_and_sets_nothing(node, sm, secret, name, function):
+def test_check_reports_missing_permissions_and_changes_nothing(node, sm, secret, name, function):
     reader = register(node, Role=make_role(node, ["secretsmanager:Describe*", "secretsmanager:Get*"]))
     assert "secretsmanager:PutSecretValue" in sentence(command(node, "rotation", "check", name, "--function", reader))
     for error, outcome in (("no route", (1, "test failed: Error: no route\n")), (None, (0, "test succeeded\n"))):

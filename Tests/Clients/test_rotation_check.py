@@ -1,4 +1,6 @@
-"""`conclave rotation check` beside a rotation that fails, and what is told of a function's errors. The tests play the runner."""
+"""`conclave rotation check` during a failing rotation, and how a function's errors are reported. The tests act as the
+runner.
+"""
 from __future__ import annotations
 
 import json
@@ -20,8 +22,10 @@ from support.stages import labels
 pytestmark = pytest.mark.about("rotation")
 
 
-class Stalled:
-    """A rotation that has failed at a step. It is switched off then, so that no next try comes by the clock."""
+class StalledRotation:
+    """A rotation that failed at a given step. Rotation is then disabled, so that no timed retry interferes with the
+    test.
+    """
 
     def __init__(self, node: Any, function: str, at: str, *, first: str = "first", new: str = "new") -> None:
         self.node, self.client, self.name, self.function = node, node.client(), new_name(), function
@@ -36,10 +40,10 @@ class Stalled:
         shown = rotation(self.node, self.name)
         return labels(self.client, self.name), shown["State"], shown["VersionId"], shown["Failures"]
 
-    def ask_for_check(self) -> None:
+    def request_check(self) -> None:
         call(self.node, "TestRotation", SecretId=self.name, WhileFailing="Check")
 
-    def go_on(self) -> None:
+    def resume_rotation(self) -> None:
         self.client.rotate_secret(SecretId=self.name)
 
 
@@ -50,8 +54,8 @@ def pool() -> Iterator[ThreadPoolExecutor]:
 
 
 @pytest.mark.parametrize("at", STEPS)
-def test_a_check_gets_the_version_that_should_log_in_and_changes_nothing(node: Any, pool: ThreadPoolExecutor, at: str) -> None:
-    stalled = Stalled(node, register(node), at)
+def test_check_tests_the_version_that_should_be_valid_and_changes_nothing(node: Any, pool: ThreadPoolExecutor, at: str) -> None:
+    stalled = StalledRotation(node, register(node), at)
     before = stalled.state()
     for error in ("no route", None):
         checking = pool.submit(command, node, "rotation", "check", stalled.name)
@@ -66,10 +70,10 @@ def test_a_check_gets_the_version_that_should_log_in_and_changes_nothing(node: A
         assert shown["last_error"] == f"{at} failed: Error: the cause"
 
 
-def test_many_checks_do_not_push_out_what_the_rotation_has_done(node: Any) -> None:
-    stalled = Stalled(node, register(node), "testSecret")
+def test_many_checks_do_not_evict_the_rotation_history(node: Any) -> None:
+    stalled = StalledRotation(node, register(node), "testSecret")
     for _ in range(18):
-        stalled.ask_for_check()
+        stalled.request_check()
         turn = Turn(node, stalled.function)
         assert turn.event["ClientRequestToken"] == stalled.token
         turn.end()
@@ -77,17 +81,17 @@ def test_many_checks_do_not_push_out_what_the_rotation_has_done(node: Any) -> No
     assert shown["last_error"] == "testSecret failed: Error: the cause"
 
 
-def test_a_check_and_a_try_never_run_at_once(node: Any) -> None:
-    stalled = Stalled(node, register(node), "setSecret")
-    stalled.go_on()
-    stalled.ask_for_check()
+def test_check_and_retry_never_run_concurrently(node: Any) -> None:
+    stalled = StalledRotation(node, register(node), "setSecret")
+    stalled.resume_rotation()
+    stalled.request_check()
     for step in STEPS[:2]:
         turn = Turn(node, stalled.function)
         assert (turn.event["Step"], turn.invocation["IsTest"]) == (step, False) and not receive(node, stalled.function)
         turn.end(error="again" if step == "setSecret" else None)
     check = Turn(node, stalled.function)
     call(node, "RetryRotation", SecretId=stalled.name)
-    stalled.ask_for_check()
+    stalled.request_check()
     assert check.invocation["IsTest"] and not receive(node, stalled.function)
     check.end()
     for step in STEPS:
@@ -97,10 +101,10 @@ def test_a_check_and_a_try_never_run_at_once(node: Any) -> None:
     assert stalled.client.get_secret_value(SecretId=stalled.name)["VersionId"] == stalled.token
 
 
-def test_a_check_outlasts_a_restart_and_ends_with_its_rotation(own_node: Node) -> None:
-    stalled = Stalled(own_node, register(own_node), "setSecret")
-    stalled.go_on()
-    stalled.ask_for_check()
+def test_check_survives_a_restart_and_ends_with_its_rotation(own_node: Node) -> None:
+    stalled = StalledRotation(own_node, register(own_node), "setSecret")
+    stalled.resume_rotation()
+    stalled.request_check()
     own_node.kill()
     own_node.start()
     assert rotation(own_node, stalled.name)["Checking"]
@@ -109,28 +113,28 @@ def test_a_check_outlasts_a_restart_and_ends_with_its_rotation(own_node: Node) -
     assert "Checking" not in shown and "has ended meanwhile" in shown["Events"][-1]["Detail"] and not receive(own_node, stalled.function)
 
 
-def test_a_program_is_checked_only_on_a_password_that_was_set(node: Any) -> None:
+def test_custom_function_is_checked_only_after_set_secret_succeeded(node: Any) -> None:
     program = register(node, "any", code=zipped({"bootstrap": "#!/bin/sh"}))
-    done = command(node, "rotation", "check", Stalled(node, program, "setSecret").name)
+    done = command(node, "rotation", "check", StalledRotation(node, program, "setSecret").name)
     assert done.returncode != 0 and "setSecret has not succeeded for it yet" in done.stderr and not receive(node, program)
-    stalled = Stalled(node, program, "testSecret")
-    stalled.ask_for_check()
+    stalled = StalledRotation(node, program, "testSecret")
+    stalled.request_check()
     turn = Turn(node, program)
     assert turn.event["ClientRequestToken"] == stalled.token
     turn.end()
 
 
-def test_a_caller_that_cannot_wait_for_a_check_is_refused_as_before(node: Any) -> None:
-    assert "A previous rotation isn't complete" in ask(node, "TestRotation", SecretId=Stalled(node, register(node), "setSecret").name).message
+def test_check_during_a_failing_rotation_is_refused_without_while_failing(node: Any) -> None:
+    assert "A previous rotation isn't complete" in ask(node, "TestRotation", SecretId=StalledRotation(node, register(node), "setSecret").name).message
 
 
 @LONG
-def test_a_single_user_is_checked_with_the_password_that_the_database_has(own_node: Node, tmp_path: Path) -> None:
+def test_single_user_check_uses_the_password_that_the_database_has(own_node: Node, tmp_path: Path) -> None:
     with serving(PostgreSQL) as database:
         login = database.new_user()
         new = Login(login.but(password=new_value()))
         function = register(own_node, "conclave.postgresql-single-user")
-        early, late = (Stalled(own_node, function, at, first=json.dumps(login), new=json.dumps(new)) for at in ("setSecret", "finishSecret"))
+        early, late = (StalledRotation(own_node, function, at, first=json.dumps(login), new=json.dumps(new)) for at in ("setSecret", "finishSecret"))
         with running(own_node, tmp_path, "--trust-file", database.authority.file):
             assert "AWSCURRENT works" in command(own_node, "rotation", "check", early.name).stdout
             database.set_password(new)
@@ -138,7 +142,7 @@ def test_a_single_user_is_checked_with_the_password_that_the_database_has(own_no
         assert b"authentication failed" not in database.log.read_bytes()
 
 
-def test_a_refusal_names_the_rule_for_rotation_functions(node: Any, sm: Any, secret: dict, name: str) -> None:
+def test_denial_explains_the_restrictions_on_rotation_functions(node: Any, sm: Any, secret: dict, name: str) -> None:
     function, key = register(node, Role=make_role(node, "*")), node.client(service="kms").create_key()["KeyMetadata"]["Arn"]
     sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
     turn = Turn(node, function)
@@ -148,7 +152,8 @@ def test_a_refusal_names_the_rule_for_rotation_functions(node: Any, sm: Any, sec
         turn.client(service="kms").encrypt(KeyId=key, Plaintext=b"x")
 
 
-MASKED = [
+# Each case is a secret value, a function's error message, and that message after masking.
+MASKING_CASES = [
     ("my_secret", "no secretsmanager:CreateSecret on app_secret", "no secretsmanager:CreateSecret on app_secret"),
     ("my_secret", "no secretsmanager:CreateSecret for my_secret", "no secretsmanager:CreateSecret for ***"),
     ("Password123!", "Password authentication failed", "Password authentication failed"),
@@ -164,11 +169,11 @@ MASKED = [
 ]
 
 
-def test_errors_lose_values_and_keep_their_words(node: Any, sm: Any) -> None:
+def test_errors_mask_secret_values_and_keep_other_words(node: Any, sm: Any) -> None:
     function, shown = register(node), []
-    for value, error, _ in MASKED:
+    for value, error, _ in MASKING_CASES:
         name = sm.create_secret(Name=new_name(), SecretString=value)["Name"]
         version = call(node, "TestRotation", SecretId=name, FunctionName=function)["VersionId"]
         Turn(node, function).end(error=error)
         shown.append(wait_for_event(node, name, version, "testFailed")["Detail"].removeprefix("Error: "))
-    assert shown == [row[2] for row in MASKED]
+    assert shown == [row[2] for row in MASKING_CASES]

@@ -1,4 +1,4 @@
-"""Rotations while the leader is killed."""
+"""Secret rotation continues correctly when the leader is killed."""
 from __future__ import annotations
 
 import time
@@ -28,7 +28,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
 
 
 def kill_leader(cluster: Cluster) -> None:
-    """It is back when another one leads."""
+    """Kills the leader, and restarts it once another node has taken over."""
     leader = cluster.leader()
     leader.kill()
     wait_for(lambda: cluster.leader() is not leader, 60, "another leader", every=0.2)
@@ -38,8 +38,10 @@ def kill_leader(cluster: Cluster) -> None:
 
 @pytest.mark.parametrize(
     ("fatal", "when"), sample([pytest.param(step, when) for step in STEPS for when in ("before", "after")], lambda _, when: {when}))
-def test_each_step_is_done_once_when_the_leader_is_killed(cluster: Cluster, name: str, value: str, fatal: str, when: str) -> None:
-    """Before: the step waits for a runner. After: its work is done, and the cluster has not heard of that."""
+def test_each_step_runs_once_when_the_leader_is_killed(cluster: Cluster, name: str, value: str, fatal: str, when: str) -> None:
+    """With "before", the leader dies while the step waits for a runner. With "after", it dies when the step's work is
+    done but not yet reported.
+    """
     sm, function = cluster.client(), register(cluster.leader(), Timeout=120)
     old = sm.create_secret(Name=name, SecretString="old")["VersionId"]
     token = sm.rotate_secret(SecretId=name, RotationLambdaARN=function)["VersionId"]
@@ -59,7 +61,7 @@ def test_each_step_is_done_once_when_the_leader_is_killed(cluster: Cluster, name
 
 @pytest.mark.timeout(900)
 @LONG
-def test_each_secret_is_rotated_once_a_period_across_three_leaders(cluster: Cluster, tmp_path) -> None:
+def test_each_secret_rotates_once_per_period_across_three_leader_changes(cluster: Cluster, tmp_path) -> None:
     count, period = 1_000, 60
     function, names = register(cluster.leader()), [f"periodic/{number}" for number in range(count)]
 

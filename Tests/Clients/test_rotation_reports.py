@@ -1,4 +1,4 @@
-"""What the console asks about rotations: a schedule's next dates, the rotations in trouble, and the runners."""
+"""The rotation reports that the console uses: a schedule's next dates, troubled rotations, and the list of runners."""
 from __future__ import annotations
 
 import time
@@ -28,48 +28,48 @@ def new_secret(node):
     return node.client().create_secret(Name=new_name(), SecretString=new_value())["Name"]
 
 
-def planned(node, secret, **members):
+def planned_rotations(node, secret, **members):
     return call(node, "DescribeRotationSchedule", SecretId=secret, **members)["Rotations"]
 
 
 @pytest.mark.parametrize("rules", [
     {"AutomaticallyAfterDays": 30}, {"ScheduleExpression": "rate(30 hours)", "Duration": "6h"}, {"ScheduleExpression": "cron(0 2 ? 1/3 SUN#1 *)"}])
-def test_the_first_date_of_a_schedule_is_the_one_that_rotate_secret_plans(node, rules):
+def test_first_previewed_date_matches_the_scheduled_rotation(node, rules):
     secret = new_secret(node)
-    before = planned(node, secret, RotationRules=rules)
+    before = planned_rotations(node, secret, RotationRules=rules)
     assert rotation(node, secret)["State"] == "off"
     function = register(node)
     node.client().rotate_secret(SecretId=secret, RotationLambdaARN=function, RotationRules=rules, RotateImmediately=False)
     Turn(node, function).end()
     found = rotation(node, secret)
-    # A new hour may have begun meanwhile.
-    firsts = [before[0], planned(node, secret, RotationRules=rules)[0]]
+    # The hour may have changed between the calls, so accept the preview from before or after.
+    firsts = [before[0], planned_rotations(node, secret, RotationRules=rules)[0]]
     assert (found["NextTryDate"], found["NextRotationDate"]) in [(first["Date"], first["WindowEnd"]) for first in firsts]
-    assert planned(node, secret, RotateImmediately=False)[0]["Date"] == found["NextTryDate"]
+    assert planned_rotations(node, secret, RotateImmediately=False)[0]["Date"] == found["NextTryDate"]
 
 
-def test_later_dates_follow_each_other(node):
+def test_schedule_preview_lists_consecutive_windows(node):
     secret = new_secret(node)
-    dates = planned(node, secret, RotationRules={"ScheduleExpression": "cron(0 16 ? * SAT *)", "Duration": "2h"})
+    dates = planned_rotations(node, secret, RotationRules={"ScheduleExpression": "cron(0 16 ? * SAT *)", "Duration": "2h"})
     starts = [each["WindowStart"] for each in dates]
     assert f"{datetime.fromtimestamp(starts[0], UTC):%a %H:%M}" == "Sat 16:00" and starts[0] > time.time() - 60
     assert starts == [starts[0] + week * 7 * 86_400 for week in range(5)]
     assert all(each["WindowStart"] <= each["Date"] <= each["WindowStart"] + 3_600 == each["WindowEnd"] - 3_599 for each in dates)
-    assert planned(node, secret) == []
+    assert planned_rotations(node, secret) == []
     refused = ask(node, "DescribeRotationSchedule", SecretId=secret, RotationRules={"ScheduleExpression": "cron(0 0 30 FEB ? *)"})
     assert refused.message == "Invalid rotation schedule. No year has such a day."
 
 
-def test_troubled_rotations_are_listed_alone(node):
-    (failing, broken), (sound, working) = [(new_secret(node), register(node)) for _ in range(2)]
+def test_troubled_filter_lists_only_failing_rotations(node):
+    (failing, broken), (healthy, working) = [(new_secret(node), register(node)) for _ in range(2)]
     node.client().rotate_secret(SecretId=failing, RotationLambdaARN=broken, RotationRules={"AutomaticallyAfterDays": 30})
-    node.client().rotate_secret(SecretId=sound, RotationLambdaARN=working, RotationRules={"AutomaticallyAfterDays": 30})
+    node.client().rotate_secret(SecretId=healthy, RotationLambdaARN=working, RotationRules={"AutomaticallyAfterDays": 30})
     Turn(node, broken).end("refused")
     found = {each["Name"]: each for each in call(node, "ListRotations", Troubled=True)["Rotations"]}
-    assert sound not in found and found[failing]["FailingSince"] <= time.time() + 60 and "Events" not in found[failing]
-    assert "FailingSince" not in rotation(node, sound)
+    assert healthy not in found and found[failing]["FailingSince"] <= time.time() + 60 and "Events" not in found[failing]
+    assert "FailingSince" not in rotation(node, healthy)
     assert b"InvalidNextToken" in ask(node, "ListRotations", Troubled=True, NextToken="a").body
-    for secret in (failing, sound):
+    for secret in (failing, healthy):
         node.client().cancel_rotate_secret(SecretId=secret)
     assert failing not in [each["Name"] for each in call(node, "ListRotations", Troubled=True)["Rotations"]]
 

@@ -1,4 +1,4 @@
-"""`conclave run`: which variables a program gets, when it does not start, and what passes through."""
+"""`conclave run`: which variables a program gets, when it is not started, and what is passed through to it."""
 from __future__ import annotations
 
 import fcntl
@@ -24,8 +24,8 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("launcher")
 
-# Without --restart the program takes Conclave's place; with it, the program is a child.
-BOTH = pytest.mark.parametrize("mode", [[], ["--restart"]], ids=["exec", "restart"])
+# Without --restart, Conclave replaces itself with the program (exec). With --restart, the program is a child process.
+BOTH_MODES = pytest.mark.parametrize("mode", [[], ["--restart"]], ids=["exec", "restart"])
 
 
 def run(node: Node, *words: Any, how: dict | None = None, **environment: str) -> subprocess.CompletedProcess:
@@ -33,8 +33,8 @@ def run(node: Node, *words: Any, how: dict | None = None, **environment: str) ->
         [executable(), "run", *words], env={**node.client_environment(), **environment}, capture_output=True, timeout=60, **(how or {"input": b""}))
 
 
-def variables(node: Node, *options: Any, **environment: str) -> tuple[dict, str]:
-    """Those of the program, and the warnings."""
+def program_variables(node: Node, *options: Any, **environment: str) -> tuple[dict, str]:
+    """Returns the environment variables that the program gets, and Conclave's warnings."""
     done = run(node, *options, "--", "env", "-0", **environment)
     assert done.returncode == 0 and MARKER.encode() not in done.stderr, done.stderr
     entries = [entry.split("=", 1) for entry in done.stdout.decode().split("\0")[:-1]]
@@ -42,7 +42,7 @@ def variables(node: Node, *options: Any, **environment: str) -> tuple[dict, str]
     return dict(entries), done.stderr.decode()
 
 
-def refusal(node: Node, *options: Any, how: dict | None = None, **environment: str) -> str:
+def startup_error(node: Node, *options: Any, how: dict | None = None, **environment: str) -> str:
     done = run(node, *options, "--", "echo", "started", how=how, **environment)
     assert (done.returncode, done.stdout, done.stderr.count(b"\n")) == (125, b"", 1) and MARKER.encode() not in done.stderr, done.stderr
     return str(done.stderr.decode())
@@ -55,14 +55,14 @@ def store(sm: Any, value: Any, name: str = "") -> str:
 
 @pytest.fixture(scope="module")
 def one(node: Node) -> list[str]:
-    """Options for tests that are not about the secret."""
+    """The option `--env ONE=...` with a valid secret, for tests in which the secret does not matter."""
     return ["--env", f"ONE={store(node.client(), 'one')}"]
 
 
 # -- variables
 
 
-def test_references_in_every_form(node: Node, sm: Any, name: str) -> None:
+def test_every_reference_form_resolves(node: Node, sm: Any, name: str) -> None:
     old, new = new_value(), new_value(" ü\n'\"$HOME = {{secret:x}}\n")
     first = sm.create_secret(Name=name, SecretString=json.dumps({"password": old}))
     sm.put_secret_value(SecretId=name, SecretString=json.dumps({"password": new, "port": 5432}))
@@ -70,66 +70,66 @@ def test_references_in_every_form(node: Node, sm: Any, name: str) -> None:
     references = {
         "WHOLE": store(sm, new), "BYTES": store(sm, new.encode()), "MEMBER": f"{name}#password", "ECS": f"{arn}:password::", "port": f"{arn}#port",
         "STAGE": f"{arn}:password:AWSPREVIOUS:", "VERSION": f"{arn}:password::{first['VersionId']}"}
-    got, warnings = variables(node, *(f"--env={variable}={reference}" for variable, reference in references.items()), MEMBER="replaced", OTHER="kept")
+    got, warnings = program_variables(node, *(f"--env={variable}={reference}" for variable, reference in references.items()), MEMBER="replaced", OTHER="kept")
     assert [got[variable] for variable in (*references, "OTHER")] == [new, new, new, new, "5432", old, old, "kept"] and not warnings
 
 
-def test_members_a_folder_and_a_file_from_windows(node: Node, sm: Any, name: str, value: str, tmp_path: Path) -> None:
+def test_variables_come_from_json_members_a_prefix_and_a_windows_env_file(node: Node, sm: Any, name: str, value: str, tmp_path: Path) -> None:
     members = store(sm, {"db-url": value, "2fa": True, "empty": "", "hosts": ["a"], "mine": "bulk"})
     for below, content in {"/api.key": value, "/mail/login": '{"a": 1}', "/gone": "x", "2/beside": "x"}.items():
         store(sm, content, name + below)
     sm.delete_secret(SecretId=f"{name}/gone")
     file = tmp_path / "app.env"
     file.write_bytes(f"\ufeff# references\r\nMINE={members}#db-url # wins\r\n".encode())
-    got, warnings = variables(node, "--secret", members, "--prefix", f"{name}/", "--env-file", file)
+    got, warnings = program_variables(node, "--secret", members, "--prefix", f"{name}/", "--env-file", file)
     added = {variable: content for variable, content in got.items() if variable not in node.client_environment()}
     assert added == {"DB_URL": value, "_2FA": "true", "EMPTY": "", "HOSTS": '["a"]', "MINE": value, "API_KEY": value, "MAIL_LOGIN": '{"a": 1}'}
     assert not warnings
     file.write_text(f"# references\nMINE={members}#pasword\n")
-    assert refusal(node, "--env-file", file).endswith(f"line 2 of '{file}': the secret '{members}' has no member 'pasword'\n")
+    assert startup_error(node, "--env-file", file).endswith(f"line 2 of '{file}': the secret '{members}' has no member 'pasword'\n")
 
 
-def test_bulk_sets_nothing_that_is_set_or_on_the_manuals_list(node: Node, sm: Any, value: str) -> None:
+def test_bulk_options_skip_existing_and_protected_variables(node: Node, sm: Any, value: str) -> None:
     table = (REPOSITORY / "docs/use/run.md").read_text().partition("\n| protected |")[2].partition("\n\n")[0]
     listed = re.findall(r"`(\w+\*?)`", table)
     source = (REPOSITORY / "Sources/Programs/Launcher/Environment/VariableName.swift").read_text()
     assert listed == source.split('"""')[1].split() and {"LD_*", "NODE_OPTIONS"} <= set(listed)
     names = [entry.replace("*", "PRELOAD").lower() for entry in listed] + ["taken", "empty"]
     secret = store(sm, dict.fromkeys([*names, "free"], value))
-    got, warnings = variables(node, "--secret", secret, TAKEN="mine", EMPTY="")
+    got, warnings = program_variables(node, "--secret", secret, TAKEN="mine", EMPTY="")
     assert [variable for variable in got if got[variable] == value] == ["FREE"] and (got["TAKEN"], got["EMPTY"]) == ("mine", "")
     assert re.findall(r"is left out: (\w+)", warnings) == [name.upper() for name in names]
-    assert variables(node, "--env", f"NODE_OPTIONS={secret}#free")[0]["NODE_OPTIONS"] == value
+    assert program_variables(node, "--env", f"NODE_OPTIONS={secret}#free")[0]["NODE_OPTIONS"] == value
 
 
-@BOTH
-def test_the_program_gets_the_key_only_if_asked(node: Node, sm: Any, one: list, mode: list) -> None:
-    got, _ = variables(node, *one, *mode, AWS_PROFILE="other")
+@BOTH_MODES
+def test_program_inherits_credentials_only_with_keep_credentials(node: Node, sm: Any, one: list, mode: list) -> None:
+    got, _ = program_variables(node, *one, *mode, AWS_PROFILE="other")
     assert not {"AWS_ACCESS_KEY_ID", "AWS_PROFILE"} & set(got) and node.secret_access_key not in got.values()
     own = ["--secret", store(sm, {"aws_secret_access_key": "for-s3"})]
-    assert variables(node, *own, *mode)[0]["AWS_SECRET_ACCESS_KEY"] == "for-s3"
-    assert variables(node, *own, *mode, "--keep-credentials")[0]["AWS_SECRET_ACCESS_KEY"] == node.secret_access_key
+    assert program_variables(node, *own, *mode)[0]["AWS_SECRET_ACCESS_KEY"] == "for-s3"
+    assert program_variables(node, *own, *mode, "--keep-credentials")[0]["AWS_SECRET_ACCESS_KEY"] == node.secret_access_key
 
 
-def test_the_program_is_not_told_where_the_key_file_is(node: Node, one: list, tmp_path: Path) -> None:
+def test_credentials_file_path_is_hidden_from_the_program(node: Node, one: list, tmp_path: Path) -> None:
     file = tmp_path / "keys"
     file.touch(0o600)
     file.write_text(f"[default]\naws_access_key_id = {node.access_key_id}\naws_secret_access_key = {node.secret_access_key}\n")
-    assert "AWS_SHARED_CREDENTIALS_FILE" not in variables(node, *one, AWS_SHARED_CREDENTIALS_FILE=str(file), AWS_ACCESS_KEY_ID="")[0]
-    assert variables(node, *one, AWS_SHARED_CREDENTIALS_FILE=os.devnull)[0]["AWS_SHARED_CREDENTIALS_FILE"] == os.devnull
+    assert "AWS_SHARED_CREDENTIALS_FILE" not in program_variables(node, *one, AWS_SHARED_CREDENTIALS_FILE=str(file), AWS_ACCESS_KEY_ID="")[0]
+    assert program_variables(node, *one, AWS_SHARED_CREDENTIALS_FILE=os.devnull)[0]["AWS_SHARED_CREDENTIALS_FILE"] == os.devnull
 
 
 # -- the program does not start
 
 
-def test_a_file_of_values_is_not_quoted_and_only_one_is_sent(own_node: Node, tmp_path: Path) -> None:
+def test_env_file_of_plain_values_is_not_echoed_and_only_its_first_value_is_sent(own_node: Node, tmp_path: Path) -> None:
     first, second = new_value(), new_value()
     (tmp_path / ".env").write_text(f"# values\nA={first}\nB={second}\n")
-    said = refusal(own_node, "--env-file", tmp_path / ".env")
-    assert "for A in line 2 of" in said and "ResourceNotFoundException" in said
+    error = startup_error(own_node, "--env-file", tmp_path / ".env")
+    assert "for A in line 2 of" in error and "ResourceNotFoundException" in error
     own_node.stop()
-    is_kept = any(second.encode() in path.read_bytes() for path in own_node.directory.rglob("*") if path.is_file())
-    assert not is_kept
+    is_on_disk = any(second.encode() in path.read_bytes() for path in own_node.directory.rglob("*") if path.is_file())
+    assert not is_on_disk
 
 
 @pytest.mark.parametrize("content, options, cause", [
@@ -147,18 +147,18 @@ def test_a_file_of_values_is_not_quoted_and_only_one_is_sent(own_node: Node, tmp
 ], ids=["nul", "utf-8", "nul-member", "conflict", "no-json", "array", "no-member", "missing", "empty-folder", "no-file", "signal"])
 def test_bad_input_names_the_cause(node: Node, sm: Any, content: Any, options: str, cause: str) -> None:
     name = store(sm, content)
-    assert cause.format(name) in refusal(node, *options.format(name).split())
+    assert cause.format(name) in startup_error(node, *options.format(name).split())
 
 
-def test_too_much_for_the_environment(node: Node, sm: Any) -> None:
+def test_oversized_environment_is_refused(node: Node, sm: Any) -> None:
     name = store(sm, new_value().ljust(65_536, "x"))
     options = [f"--env=A{number}={name}" for number in range(33)]
     how = {"preexec_fn": lambda: resource.setrlimit(resource.RLIMIT_STACK, (8 << 20, 8 << 20))}
-    assert "too large for the environment" in refusal(node, *options, how=how)
+    assert "too large for the environment" in startup_error(node, *options, how=how)
     assert run(node, *options[:30], "--", "true", how=how).returncode == 0
 
 
-def test_one_refused_secret_of_a_folder(node: Node, sm: Any, name: str) -> None:
+def test_one_denied_secret_under_a_prefix_prevents_the_start(node: Node, sm: Any, name: str) -> None:
     iam, user = node.client(service="iam"), new_name("run-")
     iam.create_user(UserName=user)
     for action, below in (("DescribeSecret", "*"), ("GetSecretValue", "open-*")):
@@ -167,31 +167,31 @@ def test_one_refused_secret_of_a_folder(node: Node, sm: Any, name: str) -> None:
     key = iam.create_access_key(UserName=user)["AccessKey"]
     caller = {"AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"]}
     store(sm, "yes", f"{name}/open")
-    assert variables(node, "--prefix", f"{name}/", **caller)[0]["OPEN"] == "yes"
+    assert program_variables(node, "--prefix", f"{name}/", **caller)[0]["OPEN"] == "yes"
     store(sm, new_value(), f"{name}/closed")
-    said = json.loads(refusal(node, "--prefix", f"{name}/", "--format", "json", **caller))
-    assert said["level"] == "error" and f"'{name}/closed'" in said["message"] and "AccessDeniedException" in said["message"]
+    error = json.loads(startup_error(node, "--prefix", f"{name}/", "--format", "json", **caller))
+    assert error["level"] == "error" and f"'{name}/closed'" in error["message"] and "AccessDeniedException" in error["message"]
 
 
-@BOTH
-def test_no_node_answers_or_only_the_second(node: Node, one: list, mode: list) -> None:
+@BOTH_MODES
+def test_unreachable_endpoint_fails_unless_another_one_answers(node: Node, one: list, mode: list) -> None:
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
         dead = f"https://127.0.0.1:{closed.getsockname()[1]}"
-        assert f"no answer from {dead}" in refusal(node, *one, *mode, "--endpoint-url", dead)
-        assert variables(node, *one, *mode, "--endpoint-url", f"{dead},{node.endpoint}")[0]["ONE"] == "one"
+        assert f"no answer from {dead}" in startup_error(node, *one, *mode, "--endpoint-url", dead)
+        assert program_variables(node, *one, *mode, "--endpoint-url", f"{dead},{node.endpoint}")[0]["ONE"] == "one"
 
 
-def test_a_command_line_that_is_not_understood(node: Node, one: list) -> None:
+def test_usage_errors_exit_with_64(node: Node, one: list) -> None:
     for words in ([], ["--"], ["true"], ["--restart-signal", "HUP", "--", "true"]):
         assert run(node, *one, *words).returncode == 64, words
 
 
-# -- what passes through
+# -- what is passed through to the program
 
 
-@BOTH
-def test_exit_status(node: Node, one: list, mode: list, tmp_path: Path) -> None:
+@BOTH_MODES
+def test_exit_status_follows_shell_conventions(node: Node, one: list, mode: list, tmp_path: Path) -> None:
     programs = {7: ["sh", "-c", "exit 7"], -signal.SIGUSR1: ["sh", "-c", "kill -USR1 $$"], 127: ["no-such-program"], 126: ["/dev/null"]}
     assert [run(node, *one, *mode, "--", *words).returncode for words in programs.values()] == list(programs)
     script = tmp_path / "script"
@@ -202,7 +202,7 @@ def test_exit_status(node: Node, one: list, mode: list, tmp_path: Path) -> None:
         assert done.returncode == 127 and cause in done.stderr, done.stderr
 
 
-@BOTH
+@BOTH_MODES
 def test_the_program_starts_as_it_would_without_conclave(node: Node, one: list, mode: list) -> None:
     def prepare() -> None:
         os.umask(0o027)
@@ -217,11 +217,11 @@ def test_the_program_starts_as_it_would_without_conclave(node: Node, one: list, 
             assert run(node, *one, *mode, "--", *program, how=how).stdout == subprocess.run(program, capture_output=True, check=True, **how).stdout
 
 
-@BOTH
+@BOTH_MODES
 def test_signals_reach_the_program(node: Node, one: list, mode: list, tmp_path: Path) -> None:
     names = ["HUP", "INT", "QUIT", "USR1", "WINCH", "ALRM", "RTMIN", "TERM"]
     script = "".join(f"trap 'echo {name}' {name}; " for name in names) + f"echo $$; {IDLE}"
-    # A test run in the background would hand these on as ignored.
+    # A test run in the background inherits some of these signals as ignored, so reset them to their defaults.
     with launched(node, tmp_path, *one, *mode, script=script, through=["env", "--default-signal"]) as program:
         pid = int(wait_for(lambda: program.lines, START_SECONDS, "the program to start")[0])
         for name in names:
@@ -235,7 +235,7 @@ def test_signals_reach_the_program(node: Node, one: list, mode: list, tmp_path: 
         assert program.lines[1:] == names
 
 
-ON_A_TERMINAL = """
+TERMINAL_SCRIPT = """
 import os, signal
 wanted = {signal.SIGINT, signal.SIGUSR1}
 signal.pthread_sigmask(signal.SIG_BLOCK, wanted)
@@ -245,30 +245,30 @@ while True:
 """
 
 
-@BOTH
-def test_a_terminal_is_the_programs(node: Node, one: list, mode: list) -> None:
-    outside, inside = os.openpty()
+@BOTH_MODES
+def test_program_owns_the_terminal(node: Node, one: list, mode: list) -> None:
+    controller, device = os.openpty()
     process = subprocess.Popen(
-        ["env", "--default-signal", executable(), "run", *one, *mode, "--", sys.executable, "-ISc", ON_A_TERMINAL], env=node.client_environment(),
-        stdin=inside, stdout=inside, stderr=inside, start_new_session=True, preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0))
-    os.close(inside)
+        ["env", "--default-signal", executable(), "run", *one, *mode, "--", sys.executable, "-ISc", TERMINAL_SCRIPT], env=node.client_environment(),
+        stdin=device, stdout=device, stderr=device, start_new_session=True, preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0))
+    os.close(device)
     shown = bytearray()
 
     def expect(text: bytes) -> None:
         while text not in shown:
-            assert select.select([outside], [], [], START_SECONDS)[0], shown
-            shown.extend(os.read(outside, 4096))
+            assert select.select([controller], [], [], START_SECONDS)[0], shown
+            shown.extend(os.read(controller, 4096))
 
     try:
         for text, keys in ((b"name? ", b"world\n"), (b"hello world True", b"\x03"), (b"got SIGINT", b"")):
             expect(text)
-            os.write(outside, keys)
-        # Signals are forwarded in order, so a second SIGINT would come before this one.
+            os.write(controller, keys)
+        # Signals are forwarded in order, so a duplicate SIGINT would arrive before this SIGUSR1.
         process.send_signal(signal.SIGUSR1)
         expect(b"got SIGUSR1")
         assert shown.count(b"got SIGINT") == 1
     finally:
-        os.close(outside)
+        os.close(controller)
         try:
             status = process.wait(STOP_SECONDS)
         finally:
@@ -284,8 +284,8 @@ def container() -> list[str]:
     return words
 
 
-@BOTH
-def test_as_process_1_it_reaps_orphans_and_forwards_sigterm(node: Node, one: list, mode: list, container: list, tmp_path: Path) -> None:
+@BOTH_MODES
+def test_as_pid_1_it_reaps_orphans_and_forwards_sigterm(node: Node, one: list, mode: list, container: list, tmp_path: Path) -> None:
     script = "orphan=$(true & echo $!); while test -e /proc/$orphan; do sleep 0.02; done; echo parent $PPID; exec sleep 1000"
     with launched(node, tmp_path, *one, *mode, script=script, through=container) as program:
         program.wait_for("parent 1")
@@ -293,7 +293,7 @@ def test_as_process_1_it_reaps_orphans_and_forwards_sigterm(node: Node, one: lis
         assert program.status() == 128 + signal.SIGTERM
 
 
-def test_as_process_1_it_can_be_stopped_while_it_fetches(node: Node, one: list, container: list, tmp_path: Path) -> None:
+def test_as_pid_1_it_stops_on_sigterm_while_fetching_secrets(node: Node, one: list, container: list, tmp_path: Path) -> None:
     with socket.create_server(("127.0.0.1", 0)) as silent:
         silent.settimeout(START_SECONDS)
         endpoint = f"https://127.0.0.1:{silent.getsockname()[1]}"

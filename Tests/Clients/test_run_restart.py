@@ -1,4 +1,6 @@
-"""`conclave run --restart`: when and how a program is restarted, also through rotations of a real database."""
+"""`conclave run --restart`: when and how a program is restarted, including during rotations of a real database
+password.
+"""
 from __future__ import annotations
 
 import json
@@ -21,18 +23,18 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("launcher")
 
-# Takes a moment to stop, so a new program that came too early would show.
-POLITE = f"""trap 'sleep 0.1; echo "stop $A"; exit 0' TERM; echo "start $A"; {IDLE}"""
-# Only a pushed change can then come in time.
-PUSHED = ["--restart", "--refresh-seconds", 3600]
+# This script takes a moment to stop, so the output would reveal a replacement that started too early.
+GRACEFUL_SCRIPT = f"""trap 'sleep 0.1; echo "stop $A"; exit 0' TERM; echo "start $A"; {IDLE}"""
+# With such a long polling interval, only a pushed change can arrive before the test times out.
+PUSH_ONLY = ["--restart", "--refresh-seconds", 3600]
 
 
-def test_only_a_usable_change_of_a_variable_restarts(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
+def test_restarts_only_when_a_variable_gets_a_new_valid_value(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
     def put(**members: str) -> None:
         sm.put_secret_value(SecretId=name, SecretString=json.dumps(members))
 
     sm.create_secret(Name=name, SecretString='{"a": "1"}')
-    with launched(node, tmp_path, "--env", f"A={name}#a", *PUSHED, script=POLITE) as app:
+    with launched(node, tmp_path, "--env", f"A={name}#a", *PUSH_ONLY, script=GRACEFUL_SCRIPT) as app:
         app.wait_for("start 1")
         put(a="2")
         app.wait_for("start 2")
@@ -50,10 +52,10 @@ def test_only_a_usable_change_of_a_variable_restarts(node: Node, sm: Any, name: 
         assert app.log.count("restarting the program (variables: A)") == 2
 
 
-def test_secrets_join_and_leave_a_folder(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
+def test_restarts_when_a_secret_under_the_prefix_is_added_or_deleted(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
     sm.create_secret(Name=f"{name}/a", SecretString="1")
     script = f"""trap 'echo usr1; kill $!; exit' USR1; echo "[$A] [$B]"; {IDLE}"""
-    with launched(node, tmp_path, "--prefix", f"{name}/", *PUSHED, "--restart-signal", "USR1", script=script) as app:
+    with launched(node, tmp_path, "--prefix", f"{name}/", *PUSH_ONLY, "--restart-signal", "USR1", script=script) as app:
         app.wait_for("[1] []")
         sm.create_secret(Name=f"{name}/b", SecretString="2")
         app.wait_for("[1] [2]")
@@ -66,7 +68,7 @@ def test_a_restart_ends_the_programs_processes_and_no_others(node: Node, sm: Any
     sm.create_secret(Name=name, SecretString="1")
     entry_point = ["sh", "-c", 'sleep 1000 & echo $! > sibling; exec "$@"', "sh"]
     script = """(trap '' TERM; echo "start $A"; exec sleep 1000) & echo $! > server$A; wait"""
-    with launched(node, tmp_path, "--env", f"A={name}", *PUSHED, "--shutdown-grace-seconds", 1, script=script, through=entry_point) as app:
+    with launched(node, tmp_path, "--env", f"A={name}", *PUSH_ONLY, "--shutdown-grace-seconds", 1, script=script, through=entry_point) as app:
         app.wait_for("start 1")
         sm.put_secret_value(SecretId=name, SecretString="2")
         app.wait_for("start 2")
@@ -74,10 +76,10 @@ def test_a_restart_ends_the_programs_processes_and_no_others(node: Node, sm: Any
         assert "killed a process that did not stop in time" in app.log
 
 
-def test_sigterm_during_a_restart_ends_the_program_for_good(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
+def test_sigterm_during_a_restart_cancels_the_restart(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
     sm.create_secret(Name=name, SecretString="1")
     script = f"""trap 'trap "exit 9" TERM; echo draining' TERM; echo "start $A"; {IDLE}"""
-    with launched(node, tmp_path, "--env", f"A={name}", *PUSHED, script=script) as app:
+    with launched(node, tmp_path, "--env", f"A={name}", *PUSH_ONLY, script=script) as app:
         app.wait_for("start 1")
         sm.put_secret_value(SecretId=name, SecretString="2")
         app.wait_for("draining")
@@ -85,7 +87,7 @@ def test_sigterm_during_a_restart_ends_the_program_for_good(node: Node, sm: Any,
         assert (app.status(), app.lines) == (9, ["start 1", "draining"])
 
 
-def test_a_replaced_key_file_is_used(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
+def test_replaced_credentials_file_is_picked_up(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
     iam, user, file = node.client(service="iam"), new_name("run-"), tmp_path / "keys"
     iam.create_user(UserName=user)
     iam.put_user_policy(UserName=user, PolicyName="read", PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"))
@@ -98,10 +100,11 @@ def test_a_replaced_key_file_is_used(node: Node, sm: Any, name: str, tmp_path: P
 
     old = new_key()
     sm.create_secret(Name=name, SecretString="1")
-    with launched(node, tmp_path, "--env", f"A={name}", *PUSHED, "--shared-credentials-file", file, script=POLITE) as app:
+    with launched(node, tmp_path, "--env", f"A={name}", *PUSH_ONLY, "--shared-credentials-file", file, script=GRACEFUL_SCRIPT) as app:
         app.wait_for("start 1")
         new_key()
-        # The call that waits now was signed with the old key. This change ends it.
+        # The pending watch request was signed with the old key. This change completes it, so the next request uses the
+        # new key.
         sm.put_secret_value(SecretId=name, SecretString="2")
         app.wait_for("start 2")
         iam.delete_access_key(UserName=user, AccessKeyId=old)
@@ -109,9 +112,9 @@ def test_a_replaced_key_file_is_used(node: Node, sm: Any, name: str, tmp_path: P
         app.wait_for("start 3")
 
 
-def test_the_program_outlives_the_cluster(own_node: Node, name: str, tmp_path: Path) -> None:
+def test_program_keeps_running_during_a_cluster_outage(own_node: Node, name: str, tmp_path: Path) -> None:
     own_node.client().create_secret(Name=name, SecretString="1")
-    with launched(own_node, tmp_path, "--env", f"A={name}", "--restart", "--refresh-seconds", 1, script=POLITE) as app:
+    with launched(own_node, tmp_path, "--env", f"A={name}", "--restart", "--refresh-seconds", 1, script=GRACEFUL_SCRIPT) as app:
         app.wait_for("start 1")
         own_node.stop()
         app.wait_for_log("the program keeps running with the old ones (reason: no answer from")
@@ -132,12 +135,14 @@ def cluster(tmp_path: Path) -> Iterator[Cluster]:
 @pytest.mark.timeout(400)
 @LONG
 def test_no_login_fails_through_ten_rotations_while_a_node_is_killed(cluster: Cluster, tmp_path: Path) -> None:
-    """The program logs in again and again, and never tries twice. The node that is killed leads, and is the one that `conclave run` watches."""
+    """The program logs in repeatedly and never retries. The killed node is the leader, and is the node that `conclave
+    run` watches.
+    """
     leader, others = cluster.leader_and_others()
     sm = cluster.client()
     with serving(PostgreSQL) as database, running([*others, leader], tmp_path, "--trust-file", database.authority.file):
-        keeper = sm.create_secret(Name="keeper", SecretString=json.dumps(database.administrator))
-        logins = [database.new_user().but(masterarn=keeper["ARN"])]
+        admin_secret = sm.create_secret(Name="keeper", SecretString=json.dumps(database.administrator))
+        logins = [database.new_user().but(masterarn=admin_secret["ARN"])]
         sm.create_secret(Name="db", SecretString=json.dumps(logins[0]))
         made = command(leader, "function", "create", "db", "--kind", "postgresql-alternating-users", "--secret", "db", "--read-secret", "keeper")
         assert made.returncode == 0, made.stderr
@@ -146,7 +151,7 @@ def test_no_login_fails_through_ten_rotations_while_a_node_is_killed(cluster: Cl
         script = f"""trap exit TERM; echo start
             while :; do {program("psql")} -XwAtc 'SELECT session_user, item FROM orders' || echo failed; sleep 0.2; done"""
         endpoints = ",".join(node.endpoint for node in (leader, *others))
-        with launched(leader, tmp_path, "--env-file", "app.env", "--endpoint-url", endpoints, *PUSHED, script=script) as app:
+        with launched(leader, tmp_path, "--env-file", "app.env", "--endpoint-url", endpoints, *PUSH_ONLY, script=script) as app:
 
             def wait_for_login() -> None:
                 app.wait_for("start", count=len(logins))

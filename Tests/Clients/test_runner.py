@@ -1,4 +1,4 @@
-"""The runner itself, and the functions that it runs in its own process: generated passwords and URLs."""
+"""The runner, and its built-in functions: password generation and URL calls."""
 from __future__ import annotations
 
 import base64
@@ -22,12 +22,12 @@ from support.certificates import Authority
 from support.functions import wait_for_event
 from support.node import Node, new_name, new_value
 from support.operator import conclave, refusal
-from support.runner import Account, running, served
+from support.runner import Account, node_with_runner, running
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("runner")
 
-KEY = os.urandom(32)
+SIGNING_KEY = os.urandom(32)
 
 
 @pytest.fixture(scope="module")
@@ -37,22 +37,22 @@ def authority(tmp_path_factory: pytest.TempPathFactory) -> Authority:
 
 @pytest.fixture(scope="module")
 def account(tmp_path_factory: pytest.TempPathFactory, authority: Authority) -> Iterator[Account]:
-    with served(tmp_path_factory.mktemp("runner"), "--trust-file", authority.file, "--allow-url-host", "127.0.0.1,localhost") as made:
+    with node_with_runner(tmp_path_factory.mktemp("runner"), "--trust-file", authority.file, "--allow-url-host", "127.0.0.1,localhost") as made:
         yield made
 
 
-def stored(account: Account, value: str) -> str:
+def store_secret(account: Account, value: str) -> str:
     return account.secrets.create_secret(Name=new_name(), SecretString=value)["ARN"]
 
 
-# ---------------------------------------------------------------- generated
+# ---------------------------------------------------------------- generated passwords
 
 
 def rotate(account: Account, secret: str, function: str) -> str:
     return account.secrets.rotate_secret(SecretId=secret, RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30})["VersionId"]
 
 
-def rotated(account: Account, secret: str, function: str) -> dict:
+def rotate_and_wait(account: Account, secret: str, function: str) -> dict:
     version = rotate(account, secret, function)
     wait_for(lambda: account.secrets.get_secret_value(SecretId=secret)["VersionId"] == version, 60, "the rotation")
     return account.secrets.get_secret_value(SecretId=secret)
@@ -61,23 +61,23 @@ def rotated(account: Account, secret: str, function: str) -> dict:
 def test_a_generated_password_follows_the_rules(account: Account) -> None:
     function = account.function(
         "conclave.generated", PASSWORD_LENGTH="200", EXCLUDE_PUNCTUATION="true", EXCLUDE_UPPERCASE="Yes", EXCLUDE_CHARACTERS="abc0")
-    secret = stored(account, new_value())
-    new = rotated(account, secret, function)
+    secret = store_secret(account, new_value())
+    new = rotate_and_wait(account, secret, function)
     follows_rules = re.fullmatch("[d-z1-9]{200}", new["SecretString"]) is not None
     assert follows_rules
 
 
-def test_a_repeated_step_keeps_the_password_that_is_there(account: Account) -> None:
-    secret, function = stored(account, new_value()), account.function("conclave.generated")
+def test_repeated_step_keeps_the_pending_password(account: Account) -> None:
+    secret, function = store_secret(account, new_value()), account.function("conclave.generated")
     version = account.secrets.put_secret_value(SecretId=secret, SecretString="made before", VersionStages=["AWSPENDING"])["VersionId"]
     account.secrets.rotate_secret(SecretId=secret, RotationLambdaARN=function, ClientRequestToken=version)
     wait_for_event(account.node, secret, version, "succeeded")
     assert account.secrets.get_secret_value(SecretId=secret)["SecretString"] == "made before"
 
 
-def test_one_member_is_generated_and_the_others_stay(account: Account) -> None:
+def test_json_key_replaces_one_member_and_preserves_the_rest(account: Account) -> None:
     before, after = '{"z":1.50,"token":', ',"a":[null,{"é":"\\""}]}'
-    text = rotated(account, stored(account, f'{before}"old"{after}'), account.function("conclave.generated", JSON_KEY="token"))["SecretString"]
+    text = rotate_and_wait(account, store_secret(account, f'{before}"old"{after}'), account.function("conclave.generated", JSON_KEY="token"))["SecretString"]
     facts = text.startswith(before), text.endswith(after), len(json.loads(text)["token"])
     assert facts == (True, True, 32)
 
@@ -91,17 +91,19 @@ def test_one_member_is_generated_and_the_others_stay(account: Account) -> None:
     ("postgresql-single-user", "{}", {}, "'host'"),
     ("mysql-alternating-users", '{"host":"","username":"name_of_twenty_seven_letter","password":"","masterarn":""}', {}, "32 characters"),
 ])
-def test_what_cannot_be_made_is_said(account: Account, handler: str, value: str, variables: dict, words: str) -> None:
-    secret, function = stored(account, value), account.function(f"conclave.{handler}", **variables)
+def test_invalid_configuration_fails_the_step_with_the_cause(account: Account, handler: str, value: str, variables: dict, words: str) -> None:
+    secret, function = store_secret(account, value), account.function(f"conclave.{handler}", **variables)
     assert words in wait_for_event(account.node, secret, rotate(account, secret, function), "stepFailed")["Detail"]
 
 
-# ---------------------------------------------------------------- URLs
+# ---------------------------------------------------------------- URL functions
 
 
 @contextmanager
 def endpoint(authority: Authority, answer: Callable[[Any], Any] = lambda _: (200, "1"), *, mutual: bool = False) -> Iterator[Any]:
-    """An HTTPS server with `url` and `requests`. `answer` gives status and body, or nothing to hang up."""
+    """Yields an HTTPS server with `url` and `requests` attributes. `answer` returns a status and a body, or None to
+    close the connection.
+    """
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self) -> None:
@@ -126,15 +128,15 @@ def endpoint(authority: Authority, answer: Callable[[Any], Any] = lambda _: (200
             server.shutdown()
 
 
-def url_function(account: Account, url: str, key: str = "whsec_" + base64.b64encode(KEY).decode(), **options: Any) -> str:
-    return account.function("conclave.url", URL=url, SIGNING_SECRET=stored(account, key), **options)
+def url_function(account: Account, url: str, key: str = "whsec_" + base64.b64encode(SIGNING_KEY).decode(), **options: Any) -> str:
+    return account.function("conclave.url", URL=url, SIGNING_SECRET=store_secret(account, key), **options)
 
 
 def test_an_event_is_posted_and_signed(account: Account, authority: Authority) -> None:
     with endpoint(authority) as server:
         assert account.invoke(url_function(account, server.url + "/a?b=c"), {"d": "é"}).result == 1
-        assert account.invoke(url_function(account, server.url + "/a?b=c", KEY.hex()), {"d": "é"}).result == 1
-    for request, key in zip(server.requests, (KEY, KEY.hex().encode())):
+        assert account.invoke(url_function(account, server.url + "/a?b=c", SIGNING_KEY.hex()), {"d": "é"}).result == 1
+    for request, key in zip(server.requests, (SIGNING_KEY, SIGNING_KEY.hex().encode())):
         headers = request.headers
         assert (request.path, json.loads(request.body)) == ("/a?b=c", {"d": "é"}) and "conclave-session-token" not in headers
         signed = f"{headers['webhook-id']}.{headers['webhook-timestamp']}.".encode() + request.body
@@ -142,7 +144,7 @@ def test_an_event_is_posted_and_signed(account: Account, authority: Authority) -
         assert abs(int(headers["webhook-timestamp"]) - time.time()) < 120
 
 
-def test_an_endpoint_rotates_with_the_credentials_that_it_is_sent(account: Account, authority: Authority) -> None:
+def test_endpoint_can_rotate_with_the_credentials_it_receives(account: Account, authority: Authority) -> None:
     def step(request: Any) -> tuple:
         event = json.loads(request.body)
         secret, version = event["SecretId"], event["ClientRequestToken"]
@@ -156,12 +158,12 @@ def test_an_endpoint_rotates_with_the_credentials_that_it_is_sent(account: Accou
         return 204, ""
 
     with endpoint(authority, step) as server:
-        assert rotated(account, stored(account, "old"), url_function(account, server.url, SEND_CREDENTIALS="true"))["SecretString"] == "new"
+        assert rotate_and_wait(account, store_secret(account, "old"), url_function(account, server.url, SEND_CREDENTIALS="true"))["SecretString"] == "new"
 
 
-def test_mutual_tls(account: Account, authority: Authority) -> None:
+def test_mutual_tls_needs_a_valid_client_certificate(account: Account, authority: Authority) -> None:
     certificate, key = (file.read_text() for file in authority.issue("client"))
-    good, bad = (stored(account, json.dumps({"certificate": certificate, "key": text})) for text in (key, "none"))
+    good, bad = (store_secret(account, json.dumps({"certificate": certificate, "key": text})) for text in (key, "none"))
     with endpoint(authority, mutual=True) as server:
         assert account.invoke(url_function(account, server.url)).error == "URL.Unreachable"
         assert account.invoke(url_function(account, server.url, CLIENT_CERTIFICATE_SECRET=bad)).error == "Function.InvalidConfiguration"
@@ -176,21 +178,21 @@ def test_mutual_tls(account: Account, authority: Authority) -> None:
     ((200, "1" * 3_000_000), "URL.Unreachable"),
     (None, "URL.Unreachable"),
 ])
-def test_an_endpoint_that_fails_is_asked_once(account: Account, authority: Authority, reply: Any, error: str) -> None:
+def test_failing_endpoint_is_not_retried(account: Account, authority: Authority, reply: Any, error: str) -> None:
     with endpoint(authority, lambda _: reply) as server:
         assert account.invoke(url_function(account, server.url)).error == error
         assert len(server.requests) == 1
 
 
-def test_an_endpoint_that_hangs(account: Account, authority: Authority) -> None:
-    over = threading.Event()
-    with endpoint(authority, lambda _: over.wait(60) and None) as server:
+def test_hanging_endpoint_times_out(account: Account, authority: Authority) -> None:
+    release = threading.Event()
+    with endpoint(authority, lambda _: release.wait(60) and None) as server:
         assert account.invoke(url_function(account, server.url, timeout=1)).error == "Sandbox.Timedout"
-        over.set()
+        release.set()
 
 
-def test_what_is_not_allowed_or_trusted_gets_no_event(account: Account, tmp_path: Path) -> None:
-    """Each of the hosts is this test's own server."""
+def test_disallowed_or_untrusted_endpoint_gets_no_event(account: Account, tmp_path: Path) -> None:
+    """All of these host names point to this test's own server."""
     with endpoint(Authority(tmp_path)) as server:
         for host, words in (("127.0.0.1", "--trust-file"), ("localhost", "leads to a loopback"), ("127.1", "--allow-url-host")):
             assert words in account.invoke(url_function(account, f"https://{host}:{server.server_port}")).answer["errorMessage"]
@@ -201,33 +203,33 @@ def test_what_is_not_allowed_or_trusted_gets_no_event(account: Account, tmp_path
 # ---------------------------------------------------------------- the runner
 
 
-def test_it_takes_what_it_has_room_for_and_finishes_it_before_it_stops(own_node: Node, authority: Authority, tmp_path: Path) -> None:
-    account, go = Account(own_node), threading.Event()
+def test_runner_respects_its_concurrency_and_drains_before_stopping(own_node: Node, authority: Authority, tmp_path: Path) -> None:
+    account, release = Account(own_node), threading.Event()
     options = "--trust-file", authority.file, "--allow-url-host", "127.0.0.1", "--concurrency", 2, "--shutdown-grace-seconds", 50
-    with endpoint(authority, lambda _: go.wait(60) and (200, "1")) as server, ThreadPoolExecutor(3) as pool:
+    with endpoint(authority, lambda _: release.wait(60) and (200, "1")) as server, ThreadPoolExecutor(3) as pool:
         function = url_function(account, server.url)
         outcomes = [pool.submit(account.invoke, function) for _ in range(3)]
         with running(own_node, tmp_path, *options) as runner:
             wait_for(lambda: len(server.requests) >= 2, 25, "two invocations")
             runner.process.terminate()
             wait_for(lambda: "stopping" in runner.log, 25, "the stop to begin")
-            go.set()
+            release.set()
             assert runner.stop() == 0 and len(server.requests) == 2
         with running(own_node, tmp_path, *options):
             assert [outcome.result().result for outcome in outcomes] == [1, 1, 1]
 
 
-def test_what_a_lost_answer_has_claimed_comes_from_the_next_node(own_node: Node, authority: Authority, tmp_path: Path) -> None:
-    def swallow(request: Any) -> Any:
-        """A node that dies when it has claimed something."""
+def test_invocation_claimed_in_a_lost_response_is_delivered_by_the_next_node(own_node: Node, authority: Authority, tmp_path: Path) -> None:
+    def drop_response(request: Any) -> Any:
+        """Simulates a node that dies after it has claimed an invocation for the runner, but before it answers."""
         headers = "".join(f"{name}: {value}\r\n" for name, value in request.headers.items())
         answer = own_node.send(f"POST / HTTP/1.1\r\n{headers}\r\n".encode() + request.body)
         lost.extend(one["Id"] for one in json.loads(answer.body)["Invocations"])
-        return None if lost else swallow(request)
+        return None if lost else drop_response(request)
 
     account, lost = Account(own_node), []
     (tmp_path / "both.pem").write_text(authority.file.read_text() + Path(own_node.ca_file).read_text())
-    with endpoint(authority, swallow) as dying, endpoint(authority, lambda _: (503, "")) as busy:
+    with endpoint(authority, drop_response) as dying, endpoint(authority, lambda _: (503, "")) as busy:
         nodes = ",".join((busy.url, dying.url, own_node.endpoint))
         with ThreadPoolExecutor() as pool:
             outcome = pool.submit(account.invoke, account.function("conclave.generated"))
@@ -244,7 +246,7 @@ def test_what_a_lost_answer_has_claimed_comes_from_the_next_node(own_node: Node,
     (["--allow-url-host", "*"], "is not a host"),
     (["--shared-credentials-file", "/no/file"], "/no/file"),
 ])
-def test_bad_options(account: Account, options: list, words: str) -> None:
+def test_invalid_options_are_rejected(account: Account, options: list, words: str) -> None:
     folder = account.node.directory / "runner"
     assert words in refusal(conclave(
         "function", "runner", "--endpoint-url", account.node.endpoint, "--region", account.node.region, "--work-dir", folder / "work",

@@ -1,4 +1,4 @@
-"""Programs in the runner's sandbox: good ones, and ones that misbehave."""
+"""Well-behaved and misbehaving programs in the runner's sandbox."""
 from __future__ import annotations
 
 import io
@@ -22,12 +22,12 @@ from support.functions import rotation, wait_for_event
 from support.hosts import can_change_hosts
 from support.marks import LONG
 from support.node import Node, executable, new_name
-from support.runner import Account, Outcome, running, served
+from support.runner import Account, Outcome, node_with_runner, running
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("runner")
 
-# A runtime that has taken its event.
+# The start of a custom runtime: it fetches the event, and defines `answer` to post the response.
 BOOTSTRAP = r"""#!/bin/sh
 api="http://$AWS_LAMBDA_RUNTIME_API/2018-06-01/runtime/invocation"
 id=$(curl -sS -D - -o /tmp/event "$api/next" | tr -d '\r' | sed -n 's/^Lambda-Runtime-Aws-Request-Id: //p')
@@ -37,12 +37,12 @@ answer() { curl -sS -o /dev/null --data-binary @- "$@" "$api/$id/response"; }
 
 @pytest.fixture(scope="module")
 def account(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Account]:
-    with served(tmp_path_factory.mktemp("programs"), "--tmp-mib", 4, "--processes-max", 24, "--cache-mib", 1) as made:
+    with node_with_runner(tmp_path_factory.mktemp("programs"), "--tmp-mib", 4, "--processes-max", 24, "--cache-mib", 1) as made:
         yield made
 
 
 def zipped(files: dict) -> bytes:
-    """A path as content makes a link; what begins with #! can be run."""
+    """Builds a zip file. A Path as content becomes a symlink, and content that starts with #! is made executable."""
     content = io.BytesIO()
     with zipfile.ZipFile(content, "w") as archive:
         for name, text in files.items():
@@ -53,21 +53,21 @@ def zipped(files: dict) -> bytes:
     return content.getvalue()
 
 
-def python(account: Account, body: str, event: Any = None, **options: Any) -> Outcome:
+def run_python(account: Account, body: str, event: Any = None, **options: Any) -> Outcome:
     code = "import os, time\ndef handler(event, context):\n" + textwrap.indent(textwrap.dedent(body), "    ")
     return account.invoke(account.function("main.handler", zipped({"main.py": code}), runtime="python3.12", **options), event)
 
 
-def shell(account: Account, lines: str, event: Any = None, files: dict | None = None, **options: Any) -> Outcome:
+def run_shell(account: Account, lines: str, event: Any = None, files: dict | None = None, **options: Any) -> Outcome:
     return account.invoke(account.function("any", zipped({"bootstrap": BOOTSTRAP + lines, **(files or {})}), **options), event)
 
 
-def long_sleep() -> str:
-    """A command that nobody else runs."""
+def unique_sleep_command() -> str:
+    """Returns a long sleep command that is unique, so that its process can be found by its command line."""
     return f"sleep 100.{uuid.uuid4().int}"
 
 
-def runs(command: str) -> bool:
+def is_running(command: str) -> bool:
     for file in Path("/proc").glob("[0-9]*"):
         with suppress(OSError):
             if (file / "cmdline").read_bytes() == command.replace(" ", "\0").encode() + b"\0":
@@ -75,8 +75,8 @@ def runs(command: str) -> bool:
     return False
 
 
-def test_python_reaches_the_cluster_as_its_role(account: Account) -> None:
-    outcome = python(account, """
+def test_python_function_calls_the_cluster_as_its_role(account: Account) -> None:
+    outcome = run_python(account, """
         import boto3
         print("for the log")
         assert 0 < context.get_remaining_time_in_millis() <= 25000 and os.environ["SECRETS_MANAGER_ENDPOINT"] == os.environ["AWS_ENDPOINT_URL"]
@@ -86,14 +86,14 @@ def test_python_reaches_the_cluster_as_its_role(account: Account) -> None:
     assert "for the log" in outcome.log and "for the log" not in (account.node.directory / "runner" / "log").read_text()
 
 
-def test_errors_of_python_come_back(account: Account) -> None:
-    assert python(account, "raise KeyError('x')").error == "KeyError"
-    assert python(account, "not python at all").error == "Runtime.UserCodeSyntaxError"
+def test_python_errors_are_reported(account: Account) -> None:
+    assert run_python(account, "raise KeyError('x')").error == "KeyError"
+    assert run_python(account, "not python at all").error == "Runtime.UserCodeSyntaxError"
 
 
-def test_the_environment_is_what_is_configured(account: Account) -> None:
+def test_environment_has_only_configured_and_standard_variables(account: Account) -> None:
     odd = "two words\n${V0} 'é\" \\ #"
-    outcome = python(account, "return {k: v for k, v in os.environ.items() if not k.startswith(('AWS_', 'LAMBDA_'))}", ODD=odd, LD_PRELOAD="/none.so")
+    outcome = run_python(account, "return {k: v for k, v in os.environ.items() if not k.startswith(('AWS_', 'LAMBDA_'))}", ODD=odd, LD_PRELOAD="/none.so")
     assert set(outcome.result) == {
         "ODD", "LD_PRELOAD", "PATH", "LANG", "TZ", "LD_LIBRARY_PATH", "SSL_CERT_FILE", "SECRETS_MANAGER_ENDPOINT", "_HANDLER", "_X_AMZN_TRACE_ID"}
     assert outcome.result["ODD"] == odd
@@ -101,8 +101,8 @@ def test_the_environment_is_what_is_configured(account: Account) -> None:
 
 
 @pytest.mark.parametrize("how", ["", "-H 'Transfer-Encoding: chunked' -H 'Expect: 100-continue'"])
-def test_a_bootstrap_answers(account: Account, how: str) -> None:
-    assert shell(account, f"answer {how} </tmp/event", {"a": "b" * 5000}).result == {"a": "b" * 5000}
+def test_custom_runtime_can_post_its_response(account: Account, how: str) -> None:
+    assert run_shell(account, f"answer {how} </tmp/event", {"a": "b" * 5000}).result == {"a": "b" * 5000}
 
 
 @pytest.mark.parametrize(("lines", "error"), [
@@ -117,19 +117,19 @@ def test_a_bootstrap_answers(account: Account, how: str) -> None:
     ("for i in 1 2 3 4; do dd if=/dev/zero bs=50M | sleep 60 & done; wait", "Runtime.OutOfMemory"),
 ])
 def test_a_program_that_misbehaves_fails(account: Account, lines: str, error: str) -> None:
-    assert shell(account, lines).error == error
+    assert run_shell(account, lines).error == error
 
 
 def test_nothing_outlives_an_invocation(account: Account) -> None:
-    sleep = long_sleep()
-    assert shell(account, f"trap '' TERM; setsid {sleep} & {sleep}", timeout=1).error == "Sandbox.Timedout"
-    assert shell(account, f"touch /tmp/left; setsid {sleep} & exit 1").error == "Runtime.ExitError"
-    wait_for(lambda: not runs(sleep), 20, "the end of its processes")
-    assert shell(account, "[ -e /tmp/left ] || echo 1 | answer").result == 1
+    sleep = unique_sleep_command()
+    assert run_shell(account, f"trap '' TERM; setsid {sleep} & {sleep}", timeout=1).error == "Sandbox.Timedout"
+    assert run_shell(account, f"touch /tmp/left; setsid {sleep} & exit 1").error == "Runtime.ExitError"
+    wait_for(lambda: not is_running(sleep), 20, "the end of its processes")
+    assert run_shell(account, "[ -e /tmp/left ] || echo 1 | answer").result == 1
 
 
 def test_processes_are_limited(account: Account) -> None:
-    assert 10 < python(account, """
+    assert 10 < run_python(account, """
         for count in range(100):
             try:
                 os.posix_spawn("/bin/sleep", ["sleep", "60"], {})
@@ -139,7 +139,7 @@ def test_processes_are_limited(account: Account) -> None:
 
 
 def check_confinement(account: Account, *hidden: Path) -> None:
-    assert shell(account, """
+    assert run_shell(account, """
         found=$(
             echo "$HIDDEN" | while read -r path; do [ ! -e "$path" ] || echo "sees $path"; done
             for folder in / /etc /dev /dev/shm /usr/lib /var/task; do [ ! -w $folder ] || echo "writes $folder"; done
@@ -154,77 +154,77 @@ def check_confinement(account: Account, *hidden: Path) -> None:
         """, HIDDEN="\n".join(map(str, (account.node.data, Path(__file__), *hidden)))).result == ""
 
 
-def test_a_program_sees_and_changes_nothing_of_the_machine(account: Account) -> None:
+def test_program_is_isolated_from_the_host(account: Account) -> None:
     check_confinement(account, account.node.directory / "runner")
 
 
 @pytest.mark.skipif(os.getuid() != 0, reason="the other tests have a runner that is not root")
-def test_a_runner_that_is_not_root(own_node: Node) -> None:
+def test_non_root_runner_confines_programs(own_node: Node) -> None:
     account = Account(own_node)
     with tempfile.TemporaryDirectory() as directory:
         os.chmod(directory, 0o755)
         with running(own_node, Path(directory), "--tmp-mib", 4, user=65534):
             check_confinement(account, Path(directory))
-            assert shell(account, "dd if=/dev/zero bs=200M | sleep 60").error == "Runtime.OutOfMemory"
+            assert run_shell(account, "dd if=/dev/zero bs=200M | sleep 60").error == "Runtime.OutOfMemory"
 
 
 def test_port_and_id_are_not_enough_to_take_or_answer_an_event(account: Account) -> None:
-    """They are all that another function could learn."""
-    assert shell(account, """
+    """The port and the request ID are all that another function could find out."""
+    assert run_shell(account, """
         port=${AWS_LAMBDA_RUNTIME_API#*:}
         ask() { route=$1; shift; curl -s -o /dev/null -w '%{http_code}' "$@" "http://127.0.0.1:$port/2018-06-01/runtime/invocation/$route"; }
         echo "[$(ask next), $(ask $id/response -d 1), $(ask $id/error -d 1 -H "Host: r0.runtime.internal:$port")]" | answer
         """).result == [403, 403, 403]
 
 
-def test_invocations_at_once_get_their_own_events(account: Account) -> None:
+def test_concurrent_invocations_get_their_own_events(account: Account) -> None:
     function = account.function("any", zipped({"bootstrap": BOOTSTRAP + "answer </tmp/event", "large": bytes(2 << 20)}))
     with ThreadPoolExecutor(20) as pool:
         assert list(pool.map(lambda number: account.invoke(function, [number]).result[0], range(20))) == list(range(20))
 
 
-def test_bad_zips_harm_nothing(account: Account, tmp_path: Path) -> None:
+def test_malicious_zips_cannot_touch_files_outside(account: Account, tmp_path: Path) -> None:
     (tmp_path / "mine").touch(0o600)
-    assert shell(account, "", files={"../out": "x"}).error == "Function.InvalidCode"
-    assert shell(account, "", files={"link": tmp_path, "link/out": "x"}).error is not None
-    assert shell(account, "[ -L link ] && [ ! -e link ] && echo 1 | answer", files={"link": tmp_path / "mine"}).result == 1
+    assert run_shell(account, "", files={"../out": "x"}).error == "Function.InvalidCode"
+    assert run_shell(account, "", files={"link": tmp_path, "link/out": "x"}).error is not None
+    assert run_shell(account, "[ -L link ] && [ ! -e link ] && echo 1 | answer", files={"link": tmp_path / "mine"}).result == 1
     assert [(path.name, path.stat().st_mode & 0o777) for path in tmp_path.iterdir()] == [("mine", 0o600)]
-    assert shell(account, "", files={"bootstrap": "not executable"}).error == "Runtime.InvalidEntrypoint"
+    assert run_shell(account, "", files={"bootstrap": "not executable"}).error == "Runtime.InvalidEntrypoint"
 
 
-def test_a_zip_that_unzip_warns_of_is_refused_with_the_cause(account: Account) -> None:
-    def one(name: str, system: int = 3, method: int = zipfile.ZIP_STORED) -> bytes:
+def test_zip_with_unzip_warnings_is_refused_with_the_cause(account: Account) -> None:
+    def single_file_zip(name: str, system: int = 3, method: int = zipfile.ZIP_STORED) -> bytes:
         content, entry = io.BytesIO(), zipfile.ZipInfo(name)
         entry.create_system = system
         with zipfile.ZipFile(content, "w") as archive:
             archive.writestr(entry, "x" * 50, method)
         return content.getvalue()
 
-    encrypted = bytearray(one("file"))
+    encrypted = bytearray(single_file_zip("file"))
     for flags in (6, encrypted.find(b"PK\1\2") + 8):
         encrypted[flags] |= 1
     causes = {
-        "backslashes": one("lib\\file", system=0), "begin with a slash": one("/file"), "with '../'": one("../file"), "is encrypted": bytes(encrypted),
-        "compressed by a method": one("file", method=zipfile.ZIP_LZMA), "is damaged": one("file").replace(b"xxx", b"yyy")}
+        "backslashes": single_file_zip("lib\\file", system=0), "begin with a slash": single_file_zip("/file"), "with '../'": single_file_zip("../file"), "is encrypted": bytes(encrypted),
+        "compressed by a method": single_file_zip("file", method=zipfile.ZIP_LZMA), "is damaged": single_file_zip("file").replace(b"xxx", b"yyy")}
     for cause, code in causes.items():
         outcome = account.invoke(account.function("any", code))
         assert outcome.error == "Function.InvalidCode" and cause in outcome.answer["errorMessage"]
 
 
-def test_the_systems_libraries_come_before_those_of_the_zip(account: Account) -> None:
+def test_system_libraries_take_precedence_over_bundled_ones(account: Account) -> None:
     code = "import ctypes, zlib\ndef handler(event, context):\n    return ctypes.CDLL('libmine.so').zlibVersion() != 0\n"
     system = next(Path("/usr/lib").glob("*-linux-gnu/libz.so.1"))
     files = {"main.py": code, "libz.so.1": "no library", "lib/libc.so.6": "no library", "lib/libmine.so": system.read_bytes()}
     assert account.invoke(account.function("main.handler", zipped(files), runtime="python3.12")).result is True
-    assert shell(account, "echo 1 | answer", files={"libz.so.1": "no library"}).result == 1
+    assert run_shell(account, "echo 1 | answer", files={"libz.so.1": "no library"}).result == 1
 
 
 def test_each_event_has_a_trace_id(account: Account) -> None:
-    first, second = (python(account, "return os.environ['_X_AMZN_TRACE_ID']").result for _ in range(2))
+    first, second = (run_python(account, "return os.environ['_X_AMZN_TRACE_ID']").result for _ in range(2))
     assert re.fullmatch("Root=1-[0-9a-f]{8}-[0-9a-f]{24};Parent=[0-9a-f]{16};Sampled=0", first) and first != second
 
 
-def test_a_failed_step_is_a_warning_with_secret_and_cause_but_not_in_a_programs_words(account: Account) -> None:
+def test_failed_step_logs_secret_arn_and_cause_but_no_program_error_text(account: Account) -> None:
     def warning(function: str) -> dict:
         arn = account.secrets.create_secret(Name=new_name(), SecretString="{}")["ARN"]
         account.secrets.rotate_secret(SecretId=arn, RotationLambdaARN=function)
@@ -234,13 +234,13 @@ def test_a_failed_step_is_a_warning_with_secret_and_cause_but_not_in_a_programs_
         assert lines and "its own words" not in lines[0]
         return json.loads(lines[0])
 
-    told = warning(account.function("conclave.generated", JSON_KEY="token"))
-    assert told["level"] == "warning" and "createSecret" in str(told) and "no member 'token'" in str(told)
+    entry = warning(account.function("conclave.generated", JSON_KEY="token"))
+    assert entry["level"] == "warning" and "createSecret" in str(entry) and "no member 'token'" in str(entry)
     code = zipped({"main.py": "def handler(event, context): raise KeyError('its own words')"})
     assert "conclave rotation show" in str(warning(account.function("main.handler", code, runtime="python3.12")))
 
 
-def test_a_zip_that_lies_about_its_size(account: Account) -> None:
+def test_zip_with_an_understated_size_is_refused(account: Account) -> None:
     size = (251 << 20) + 12345
     code = zipped({"bootstrap": bytes(size)}).replace(size.to_bytes(4, "little"), (1000).to_bytes(4, "little"))
     assert account.invoke(account.function("any", code)).error == "Function.InvalidCode"
@@ -249,34 +249,34 @@ def test_a_zip_that_lies_about_its_size(account: Account) -> None:
 def test_the_cache_is_bounded(account: Account) -> None:
     name = new_name("")
     for _ in range(3):
-        assert shell(account, f"wc -c <{name} | answer", files={name: os.urandom(600_000)}).result == 600_000
+        assert run_shell(account, f"wc -c <{name} | answer", files={name: os.urandom(600_000)}).result == 600_000
     assert len(list((account.node.directory / "runner" / "work").rglob(name))) == 1
 
 
-def test_a_stop_ends_what_outlasts_its_grace_and_says_so(own_node: Node, tmp_path: Path) -> None:
-    sleep = long_sleep()
+def test_stop_kills_and_reports_invocations_after_the_grace_period(own_node: Node, tmp_path: Path) -> None:
+    sleep = unique_sleep_command()
     with ThreadPoolExecutor() as pool, running(own_node, tmp_path, "--shutdown-grace-seconds", 0) as runner:
-        outcome = pool.submit(shell, Account(own_node), sleep)
-        wait_for(lambda: runs(sleep), 25, "the function to run")
-        assert runner.stop() == 0 and not runs(sleep)
+        outcome = pool.submit(run_shell, Account(own_node), sleep)
+        wait_for(lambda: is_running(sleep), 25, "the function to run")
+        assert runner.stop() == 0 and not is_running(sleep)
         assert outcome.result().error == "Runner.Stopped"
 
 
-def test_a_runner_that_is_killed_leaves_no_program(own_node: Node, tmp_path: Path) -> None:
-    sleep = long_sleep()
+def test_killed_runner_leaves_no_processes(own_node: Node, tmp_path: Path) -> None:
+    sleep = unique_sleep_command()
     with ThreadPoolExecutor() as pool, running(own_node, tmp_path) as runner:
-        pool.submit(shell, Account(own_node), sleep)
-        wait_for(lambda: runs(sleep), 25, "the function to run")
+        pool.submit(run_shell, Account(own_node), sleep)
+        wait_for(lambda: is_running(sleep), 25, "the function to run")
         runner.kill()
         own_node.kill()
-        wait_for(lambda: not runs(sleep), 20, "the function to end")
+        wait_for(lambda: not is_running(sleep), 20, "the function to end")
 
 
 @LONG
 @pytest.mark.skipif(not can_change_hosts(), reason="needs a mount namespace")
 @pytest.mark.parametrize("setting", [0, 1])
-def test_ubuntus_rule_for_namespaces_is_named_where_it_holds(own_node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, setting: int) -> None:
-    """The runner alone sees a folder of the test in the place of the kernel's settings."""
+def test_ubuntu_namespace_restriction_is_mentioned_only_if_enabled(own_node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, setting: int) -> None:
+    """A test directory is mounted over /proc/sys/kernel, in a mount namespace that only the runner uses."""
     (tmp_path / "kernel").mkdir()
     (tmp_path / "kernel" / "apparmor_restrict_unprivileged_userns").write_text(f"{setting}\n")
     scripts = {
@@ -290,11 +290,11 @@ def test_ubuntus_rule_for_namespaces_is_named_where_it_holds(own_node: Node, tmp
         assert "uid map" in runner.log and ("kernel.apparmor_restrict_unprivileged_userns=1" in runner.log) == bool(setting)
 
 
-def test_without_a_sandbox_programs_fail_and_the_rest_runs(own_node: Node, tmp_path: Path) -> None:
+def test_without_a_sandbox_programs_fail_but_built_in_functions_run(own_node: Node, tmp_path: Path) -> None:
     account = Account(own_node)
     with running(own_node, tmp_path, PATH=str(tmp_path)) as runner:
-        assert "install bubblewrap" in runner.log and "install bubblewrap" in shell(account, "").answer["errorMessage"]
+        assert "install bubblewrap" in runner.log and "install bubblewrap" in run_shell(account, "").answer["errorMessage"]
         (tmp_path / "bwrap").write_text("#!/bin/sh\necho 'bwrap: not here'; exit 1\n")
         (tmp_path / "bwrap").chmod(0o755)
-        assert "bwrap: not here" in shell(account, "").answer["errorMessage"]
+        assert "bwrap: not here" in run_shell(account, "").answer["errorMessage"]
         assert account.invoke(account.function("conclave.generated")).error == "Function.InvalidEvent"

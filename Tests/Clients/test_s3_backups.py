@@ -1,4 +1,4 @@
-"""Scheduled snapshots and the audit archive in S3, the commands that take an s3:// address, and a store that misbehaves."""
+"""Scheduled snapshots and the audit archive in S3, commands that take an s3:// URL, and S3 failures."""
 from __future__ import annotations
 
 import gzip
@@ -22,7 +22,7 @@ from support.hosts import can_change_hosts, with_hosts
 from support.marks import IS_LONG, LONG
 from support.node import MARKER, Node, new_token, new_value
 from support.operator import conclave, refusal
-from support.s3 import KEY_ID, ROLE, STORES, Gate, Reply, Request, SeaweedFS, Store, Weather, error
+from support.s3 import KEY_ID, ROLE, STORES, Reply, Request, Responder, S3Proxy, SeaweedFS, Store, error
 from support.waiting import wait_for
 from test_backups import drill, schedule
 
@@ -40,8 +40,8 @@ def store(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFacto
 
 
 @pytest.fixture
-def gate(store: Store) -> Iterator[Gate]:
-    made = Gate(store)
+def gate(store: Store) -> Iterator[S3Proxy]:
+    made = S3Proxy(store)
     yield made
     made.end()
 
@@ -58,12 +58,13 @@ def call_many(node: Node, operation: str, count: int, members: Callable[[int], d
         list(pool.map(call, (range(start, count, 16) for start in range(16))))
 
 
-def on(operation: str, weather: Weather) -> Weather:
+# Applies the fault handler to one S3 operation, and forwards all other requests.
+def only_for(operation: str, weather: Responder) -> Responder:
     return lambda request: weather(request) if request.operation == operation else request.forward()
 
 
-def is_transfer(request: Request) -> bool:
-    """Not the look of a node for the first byte."""
+def is_download(request: Request) -> bool:
+    """Returns whether the request downloads an object, as opposed to a node's probe of the first byte."""
     return request.operation == "GetObject" and request.headers["range"] != "bytes=0-0"
 
 
@@ -86,7 +87,7 @@ def saver(shared_saver: Saver) -> Iterator[Saver]:
     assert not list((shared_saver.node.data / "snapshots").iterdir()), "a snapshot on its way was left on the node's disk"
 
 
-# ---------------------------------------------------------------- the usual case
+# ---------------------------------------------------------------- normal operation
 
 
 @LONG
@@ -105,11 +106,11 @@ def test_snapshots_are_uploaded_in_parts_read_back_drilled_and_pruned(saver: Sav
     parts = [request.headers for request in requests if request.operation == "UploadPart"]
     assert [int(part["content-length"]) for part in parts] == [PART_BYTES, len(content) - PART_BYTES]
     assert all("content-md5" in part for part in parts), "a bucket with Object Lock demands it"
-    assert len([request for request in requests if is_transfer(request)]) >= 2
+    assert len([request for request in requests if is_download(request)]) >= 2
 
-    of_node = snapshot("list", "--data-dir", saver.node.data)
-    assert of_node == snapshot("list", saver.url, *saver.gate.flags)
-    assert (of_node["directory"], of_node["snapshots"][0]["bytes"]) == (saver.url, len(content))
+    node_listing = snapshot("list", "--data-dir", saver.node.data)
+    assert node_listing == snapshot("list", saver.url, *saver.gate.flags)
+    assert (node_listing["directory"], node_listing["snapshots"][0]["bytes"]) == (saver.url, len(content))
     assert json.loads(drill(saver.node).stdout) == {"file": f"{saver.url}/{new[-1]}", "secrets": 131, "values": 131}
 
 
@@ -131,7 +132,7 @@ def test_a_new_cluster_needs_only_the_store_and_the_seal_key(saver: Saver, tmp_p
 
 
 @LONG
-def test_one_secret_comes_back(saver: Saver) -> None:
+def test_one_secret_can_be_restored_from_s3(saver: Saver) -> None:
     client = saver.node.client()
     for address in (f"{saver.url}/{saver.names()[0]}", f"{saver.url}/"):
         client.delete_secret(SecretId="app/db", ForceDeleteWithoutRecovery=True)
@@ -139,7 +140,7 @@ def test_one_secret_comes_back(saver: Saver) -> None:
         assert client.get_secret_value(SecretId="app/db")["SecretString"] == saver.value
 
 
-def test_a_web_identity_is_enough(make_node: Callable[..., Node], store: Store, gate: Gate, tmp_path: Path) -> None:
+def test_web_identity_works_without_an_access_key(make_node: Callable[..., Node], store: Store, gate: S3Proxy, tmp_path: Path) -> None:
     bucket, token = store.new_bucket(), tmp_path / "token"
     token.write_text(store.provider.token())
     node = make_node(options=["--snapshot-url", f"s3://{bucket}", *gate.place])
@@ -153,7 +154,7 @@ def test_a_web_identity_is_enough(make_node: Callable[..., Node], store: Store, 
 
     listing = ["list", f"s3://{bucket}", *gate.place, "--s3-role-arn", ROLE, "--s3-web-identity-token-file", token]
     assert [entry["file"] for entry in snapshot(*listing)["snapshots"]] == store.keys(bucket)
-    gate.weather = on("STS", lambda _: error(400, "InvalidIdentityToken"))
+    gate.weather = only_for("STS", lambda _: error(400, "InvalidIdentityToken"))
     assert f"STS at {gate.url} refuses: InvalidIdentityToken" in refusal(conclave("operator", "snapshot", *listing))
 
 
@@ -181,7 +182,7 @@ def save_and_archive(node: Node, store: Store, bucket: str, options: list[str], 
         {ENCRYPTION: "aws:kms:dsse", f"{ENCRYPTION}-aws-kms-key-id": KMS_KEY}, id="dsse", marks=LONG),
 ])
 def test_only_requests_that_create_an_object_ask_for_encryption(
-    make_node: Callable[..., Node], store: Store, gate: Gate, options: list[str], required: dict
+    make_node: Callable[..., Node], store: Store, gate: S3Proxy, options: list[str], required: dict
 ) -> None:
     gate.weather = lambda request: request.forward_to(request.target)
     save_and_archive(make_node(), store, store.new_bucket(), [*gate.flags, *options])
@@ -192,7 +193,7 @@ def test_only_requests_that_create_an_object_ask_for_encryption(
 
 
 @LONG
-def test_an_endpoint_with_a_path(make_node: Callable[..., Node], store: Store, gate: Gate) -> None:
+def test_endpoint_url_may_have_a_path(make_node: Callable[..., Node], store: Store, gate: S3Proxy) -> None:
     bucket, path = store.new_bucket(), "/storage/v1/s3"
     gate.weather = lambda request: request.forward_to(request.target.removeprefix(path))
     save_and_archive(make_node(), store, bucket, ["--s3-endpoint-url", f"{gate.url}{path}/", *gate.flags[2:]])
@@ -209,7 +210,7 @@ def test_virtual_addressing_names_the_bucket_in_the_host(
     bucket, hosts = store.new_bucket(), tmp_path / "hosts"
     hosts.write_text(f"127.0.0.1 localhost {bucket}.localhost\n")
     monkeypatch.setattr(store, "certificate", store.authority.issue("virtual", hosts=f"DNS:{bucket}.localhost"))
-    gate = Gate(store)
+    gate = S3Proxy(store)
     request.addfinalizer(gate.end)
     gate.weather = lambda sent: sent.forward_to(f"/{bucket}" + sent.target.removeprefix(path).replace("/?", "?"))
     endpoint = f"localhost:{gate.server_address[1]}"
@@ -218,7 +219,7 @@ def test_virtual_addressing_names_the_bucket_in_the_host(
     assert all(sent.headers["host"] == f"{bucket}.{endpoint}" and sent.target.startswith(path) and bucket not in sent.target for sent in gate.seen)
 
 
-def test_a_refusal_names_the_setting_that_the_store_requires(gate: Gate) -> None:
+def test_a_refusal_names_the_setting_that_the_store_requires(gate: S3Proxy) -> None:
     denial = (
         f"User: {ROLE}/{'session' * 9} is not authorized to perform: s3:PutObject on resource: arn:aws:s3:::bucket/{'folder/' * 12} "
         "with an explicit deny in a resource-based policy")
@@ -229,20 +230,20 @@ def test_a_refusal_names_the_setting_that_the_store_requires(gate: Gate) -> None
     ]:
         reply = Reply(403, {}, f"<Error><Code>{code}</Code><Message>{message}</Message></Error>".encode())
         gate.weather = lambda _, reply=reply: reply
-        said = refusal(conclave("operator", "snapshot", "list", "s3://bucket", *gate.flags))
-        assert message in said and advice in said
+        output = refusal(conclave("operator", "snapshot", "list", "s3://bucket", *gate.flags))
+        assert message in output and advice in output
 
 
-# ---------------------------------------------------------------- bad weather
+# ---------------------------------------------------------------- S3 failures
 
 
-def cut_second_part(request: Request) -> Reply | None:
+def drop_second_part(request: Request) -> Reply | None:
     return None if request.query.get("partNumber") == "2" else request.forward()
 
 
-def alter_downloads(request: Request) -> Reply:
+def corrupt_downloads(request: Request) -> Reply:
     reply = request.forward()
-    if is_transfer(request):
+    if is_download(request):
         reply.body = reply.body[:-1] + bytes([reply.body[-1] ^ 1])
     return reply
 
@@ -250,11 +251,11 @@ def alter_downloads(request: Request) -> Reply:
 @LONG
 @pytest.mark.parametrize("weather, reason", [
     pytest.param(lambda _: None, "no answer from https://", id="away"),
-    pytest.param(cut_second_part, "cannot upload 's3://", id="cut"),
-    pytest.param(on("CompleteMultipartUpload", lambda _: error(200, "InvalidPart")), "InvalidPart", id="error behind status 200"),
-    pytest.param(alter_downloads, "returns other bytes", id="altered"),
+    pytest.param(drop_second_part, "cannot upload 's3://", id="cut"),
+    pytest.param(only_for("CompleteMultipartUpload", lambda _: error(200, "InvalidPart")), "InvalidPart", id="error behind status 200"),
+    pytest.param(corrupt_downloads, "returns other bytes", id="altered"),
 ])
-def test_a_failed_save_costs_no_snapshot_and_leaves_nothing(saver: Saver, weather: Weather, reason: str) -> None:
+def test_failed_save_keeps_old_snapshots_and_leaves_no_partial_upload(saver: Saver, weather: Responder, reason: str) -> None:
     before = saver.names()
     assert reason in saver.fail(weather)
     saver.calm()
@@ -262,18 +263,18 @@ def test_a_failed_save_costs_no_snapshot_and_leaves_nothing(saver: Saver, weathe
 
 
 @LONG
-def test_an_altered_object_that_the_store_keeps_is_deleted_later(saver: Saver) -> None:
+def test_corrupt_object_is_deleted_later_if_the_first_delete_fails(saver: Saver) -> None:
     before = saver.names()
-    reason = saver.fail(lambda request: error(403, "AccessDenied") if request.operation == "DeleteObject" else alter_downloads(request))
+    reason = saver.fail(lambda request: error(403, "AccessDenied") if request.operation == "DeleteObject" else corrupt_downloads(request))
     saver.calm()
-    [spoiled] = set(saver.names()) - set(before)
-    assert spoiled in reason and "delete that object" in reason
+    [corrupt] = set(saver.names()) - set(before)
+    assert corrupt in reason and "delete that object" in reason
     new = saver.save()
     assert saver.names() == [before[-1], new]
 
 
 @LONG
-def test_a_refused_key_is_a_finding_until_the_file_is_right(saver: Saver) -> None:
+def test_wrong_credentials_raise_a_finding_until_they_are_fixed(saver: Saver) -> None:
     saver.store.write_credentials("wrong")
     saver.fail(Request.forward)
     finding = wait_for_finding(saver.node, "backup-failing")
@@ -284,27 +285,27 @@ def test_a_refused_key_is_a_finding_until_the_file_is_right(saver: Saver) -> Non
 
 
 @LONG
-def test_hiccups_are_retried(saver: Saver) -> None:
-    met = set()
+def test_transient_failures_are_retried(saver: Saver) -> None:
+    failed_operations = set()
 
-    def hiccup(request: Request) -> Reply | None:
-        if request.operation in met or request.operation not in ("UploadPart", "CompleteMultipartUpload"):
+    def fail_once(request: Request) -> Reply | None:
+        if request.operation in failed_operations or request.operation not in ("UploadPart", "CompleteMultipartUpload"):
             return request.forward()
-        met.add(request.operation)
+        failed_operations.add(request.operation)
         if request.operation == "UploadPart":
             return error(503, "SlowDown")
-        # The upload is complete, and the node does not learn it.
+        # Complete the upload, but drop the response.
         request.forward()
         return None
 
-    assert saver.save(hiccup) == saver.listed()[-1] and len(met) == 2
+    assert saver.save(fail_once) == saver.listed()[-1] and len(failed_operations) == 2
 
 
 @LONG
 @pytest.mark.parametrize("reply", [error(200, "ServiceUnavailable"), Reply(200, {}, b" \n  ")], ids=["ServiceUnavailable", "only blanks"])
 def test_a_completion_that_fails_after_status_200_is_retried(saver: Saver, reply: Reply) -> None:
     replies = [reply]
-    new = saver.save(on("CompleteMultipartUpload", lambda request: replies.pop() if replies else request.forward()))
+    new = saver.save(only_for("CompleteMultipartUpload", lambda request: replies.pop() if replies else request.forward()))
     assert new == saver.listed()[-1] and not replies
 
 
@@ -313,16 +314,16 @@ def test_a_completion_that_fails_after_status_200_is_retried(saver: Saver, reply
 ])
 def test_an_unreadable_snapshot_does_not_stop_later_ones(saver: Saver, status: int, code: str) -> None:
     last, logged = saver.names()[-1], len(saver.node.log.read_text())
-    new = saver.save(on("GetObject", lambda request: error(status, code) if last in request.target else request.forward()))
+    new = saver.save(only_for("GetObject", lambda request: error(status, code) if last in request.target else request.forward()))
     assert saver.names() == [last, new]
     warnings = [line for line in saver.node.log.read_text()[logged:].splitlines() if '"level":"warning"' in line and code in line]
     assert bool(warnings) == (code != "InvalidObjectState"), "an archived snapshot is in order, and an unreadable one is not"
 
 
 @LONG
-def test_a_snapshot_that_cannot_be_deleted_does_not_keep_the_other_old_ones(saver: Saver) -> None:
+def test_undeletable_snapshot_does_not_block_pruning_of_others(saver: Saver) -> None:
     locked = saver.names()[0]
-    weather = on("DeleteObject", lambda request: error(403, "AccessDenied") if locked in request.target else request.forward())
+    weather = only_for("DeleteObject", lambda request: error(403, "AccessDenied") if locked in request.target else request.forward())
     new = [saver.save(weather) for _ in range(KEPT + 1)]
     assert saver.names() == [locked, *new[-KEPT:]]
     assert locked in wait_for_finding(saver.node, "backup-not-pruned")["text"]
@@ -346,7 +347,7 @@ def test_the_upload_of_a_killed_node_is_aborted_by_the_next_save(saver: Saver) -
     schedule(saver.node, "--every", "1s")
     assert is_killed.wait(60)
     assert saver.listed() == before and len(saver.store.uploads(saver.bucket)) == 2
-    # The node also starts without its key.
+    # The node starts even without its S3 credentials file.
     saver.store.credentials.unlink()
     saver.node.start()
     assert "No such file" in wait_for(lambda: schedule(saver.node).get("save_failure"), 30, "the schedule to rest", every=0.2)
@@ -357,9 +358,9 @@ def test_the_upload_of_a_killed_node_is_aborted_by_the_next_save(saver: Saver) -
 
 
 @LONG
-def test_a_store_that_deletes_nothing_is_a_finding(saver: Saver) -> None:
+def test_failed_pruning_raises_a_finding(saver: Saver) -> None:
     while len(saver.names()) <= KEPT:
-        saver.save(on("DeleteObject", lambda _: error(403, "AccessDenied")))
+        saver.save(only_for("DeleteObject", lambda _: error(403, "AccessDenied")))
     assert "cannot delete 's3://" in wait_for_finding(saver.node, "backup-not-pruned")["text"]
     saver.save()
     wait_for_no_finding(saver.node, "backup-not-pruned")
@@ -367,12 +368,12 @@ def test_a_store_that_deletes_nothing_is_a_finding(saver: Saver) -> None:
 
 
 @LONG
-def test_a_download_that_fails_leaves_nothing(saver: Saver, tmp_path: Path) -> None:
+def test_failed_download_leaves_no_files(saver: Saver, tmp_path: Path) -> None:
     def cut(request: Request) -> Reply | None:
         return None if request.headers.get("range", "").startswith(f"bytes={PART_BYTES}-") else request.forward()
 
     restore = ["restore", f"{saver.url}/", "--data-dir", tmp_path / "new", "--seal-key-file", saver.node.data / "seal.key", *saver.gate.flags]
-    for weather, reason in ((cut, "cannot download 's3://"), (alter_downloads, "altered")):
+    for weather, reason in ((cut, "cannot download 's3://"), (corrupt_downloads, "altered")):
         saver.gate.weather = weather
         assert reason in refusal(conclave("operator", "snapshot", *restore))
         assert not list(tmp_path.iterdir())
@@ -380,17 +381,17 @@ def test_a_download_that_fails_leaves_nothing(saver: Saver, tmp_path: Path) -> N
 
 
 @LONG
-def test_a_store_that_hangs_holds_up_neither_clients_nor_a_stop(saver: Saver) -> None:
-    before, is_asked, is_over = saver.names(), threading.Event(), threading.Event()
+def test_hanging_store_blocks_neither_clients_nor_shutdown(saver: Saver) -> None:
+    before, is_hanging, is_over = saver.names(), threading.Event(), threading.Event()
 
     def hang(_: Request) -> None:
-        is_asked.set()
+        is_hanging.set()
         is_over.wait(120)
 
     try:
-        saver.gate.weather = on("UploadPart", hang)
+        saver.gate.weather = only_for("UploadPart", hang)
         schedule(saver.node, "--every", "1s")
-        assert is_asked.wait(60)
+        assert is_hanging.wait(60)
         saver.node.client().put_secret_value(SecretId="large/0", SecretString=new_value())
         wait_for_finding(saver.node, "backup-overdue")
         began = time.monotonic()
@@ -409,13 +410,13 @@ def test_a_store_that_hangs_holds_up_neither_clients_nor_a_stop(saver: Saver) ->
 # ---------------------------------------------------------------- bad input
 
 
-def test_commands_say_what_is_wrong(store: Store, gate: Gate, tmp_path: Path) -> None:
+def test_snapshot_commands_report_the_cause_of_s3_errors(store: Store, gate: S3Proxy, tmp_path: Path) -> None:
     bucket, key = store.new_bucket(), tmp_path / "seal.key"
     key.write_bytes(os.urandom(32))
     key.chmod(0o600)
     for cluster in ("aaaaaaaa", "bbbbbbbb"):
         store.client.put_object(Bucket=bucket, Key=f"two/conclave-{cluster}-1-20260101T000000Z.snapshot", Body=b"no snapshot")
-    # The second schedule began on 31 January, while the first went on.
+    # A restored copy began its own schedule on 31 January, while the original cluster kept saving snapshots.
     for name in ("1-20260201T000000Z", "697e0a00-20260202T000000Z"):
         store.client.put_object(Bucket=bucket, Key=f"copied/conclave-aaaaaaaa-{name}.snapshot", Body=b"no snapshot")
     restore = ["--data-dir", tmp_path / "new", "--seal-key-file", key, *gate.flags]
@@ -436,11 +437,11 @@ def test_commands_say_what_is_wrong(store: Store, gate: Gate, tmp_path: Path) ->
     assert list(tmp_path.iterdir()) == [key]
     for reply, reason in [(Reply(200, {}, b"<html>Sign in</html>"), "does not answer as S3 does"), (error(403, "A\x1b[2J\nB"), "refuses: A")]:
         gate.weather = lambda _, reply=reply: reply
-        said = refusal(conclave("operator", "snapshot", "list", f"s3://{bucket}", *gate.flags))
-        assert reason in said and "\x1b" not in said
+        message = refusal(conclave("operator", "snapshot", "list", f"s3://{bucket}", *gate.flags))
+        assert reason in message and "\x1b" not in message
 
 
-def test_a_check_names_settings_that_cannot_work(gate: Gate, tmp_path: Path) -> None:
+def test_check_rejects_invalid_s3_settings(gate: S3Proxy, tmp_path: Path) -> None:
     url = ["--snapshot-url", "s3://bucket"]
     for options, reason in [
         ([*url, "--snapshot-directory", tmp_path, *gate.flags], "exclude each other"),
@@ -461,12 +462,12 @@ def test_a_check_names_settings_that_cannot_work(gate: Gate, tmp_path: Path) -> 
 # ---------------------------------------------------------------- the audit archive
 
 
-def archived(store: Store, bucket: str) -> list[dict]:
+def archived_records(store: Store, bucket: str) -> list[dict]:
     return [json.loads(line) for key in store.keys(bucket) for line in gzip.decompress(store.read(bucket, key)).splitlines()]
 
 
-def test_the_archive_gets_every_record_also_those_of_an_outage_and_of_the_last_moment(
-    make_node: Callable[..., Node], store: Store, gate: Gate
+def test_archive_gets_every_record_across_an_outage_and_a_shutdown(
+    make_node: Callable[..., Node], store: Store, gate: S3Proxy
 ) -> None:
     bucket = store.new_bucket()
     gate.weather = lambda _: error(403, "AccessDenied")
@@ -482,7 +483,7 @@ def test_the_archive_gets_every_record_also_those_of_an_outage_and_of_the_last_m
     assert len(store.keys(bucket)) == count, "records wait for a batch"
     node.stop()
 
-    events = archived(store, bucket)
+    events = archived_records(store, bucket)
     assert events[:len(exported)] == exported and events[-1]["eventName"] == "StopLogging"
     assert [event["conclave"]["record"] for event in events] == list(range(1, len(events) + 1))
     assert store.keys(bucket)[0].startswith(f"trail/{node.region}/{events[0]['eventTime'][:10].replace('-', '/')}/node-1-0000000000000001-")
@@ -490,7 +491,7 @@ def test_the_archive_gets_every_record_also_those_of_an_outage_and_of_the_last_m
 
 
 @LONG
-def test_a_write_once_archive_goes_on_after_a_lost_answer(make_node: Callable[..., Node], store: Store, gate: Gate) -> None:
+def test_write_once_archive_continues_after_a_lost_response(make_node: Callable[..., Node], store: Store, gate: S3Proxy) -> None:
     bucket, stored = store.new_bucket(), set()
 
     def write_once(request: Request) -> Reply | None:
@@ -500,20 +501,20 @@ def test_a_write_once_archive_goes_on_after_a_lost_answer(make_node: Callable[..
         reply = request.forward()
         return reply if len(stored) > 1 else None
 
-    gate.weather = on("PutObject", write_once)
+    gate.weather = only_for("PutObject", write_once)
     node = make_node().start(options=["--audit-archive-url", f"s3://{bucket}", *gate.flags])
     wait_for(lambda: len(stored) > 1 or "cannot be forwarded" in node.log.read_text(), 30, "the retry")
     assert "cannot be forwarded" not in node.log.read_text()
     node.stop()
     [retry] = [key for key in store.keys(bucket) if "-retry-" in key]
     assert store.read(bucket, retry) == store.read(bucket, retry.partition("-retry-")[0] + ".jsonl.gz")
-    events = archived(store, bucket)
+    events = archived_records(store, bucket)
     assert "StopLogging" in [event["eventName"] for event in events]
     assert {event["conclave"]["record"] for event in events} == set(range(1, events[-1]["conclave"]["record"] + 1))
 
 
 @LONG
-def test_an_archive_that_takes_nothing_is_a_finding_and_a_backlog_goes_in_batches(make_node: Callable[..., Node], store: Store, gate: Gate) -> None:
+def test_failing_archive_raises_a_finding_and_the_backlog_is_sent_in_batches(make_node: Callable[..., Node], store: Store, gate: S3Proxy) -> None:
     node, bucket = make_node(options=WATCHED).start(), "created-later"
     call_many(node, "GetRandomPassword", 12_000, lambda _: {})
     node.stop()
@@ -525,13 +526,13 @@ def test_an_archive_that_takes_nothing_is_a_finding_and_a_backlog_goes_in_batche
     store.client.create_bucket(Bucket=bucket)
     gate.weather = Request.forward
     node.start(options=options)
-    wait_for(lambda: len(archived(store, bucket)) > 12_000, 120, "the backlog", every=1)
+    wait_for(lambda: len(archived_records(store, bucket)) > 12_000, 120, "the backlog", every=1)
     node.stop()
-    numbers = [event["conclave"]["record"] for event in archived(store, bucket)]
+    numbers = [event["conclave"]["record"] for event in archived_records(store, bucket)]
     assert numbers == list(range(1, len(numbers) + 1)) and 3 <= len(store.keys(bucket)) <= 6
 
 
-# ---------------------------------------------------------------- only with the real server
+# ---------------------------------------------------------------- tests that need a real S3 server
 
 
 @pytest.fixture
@@ -541,36 +542,36 @@ def seaweed(tmp_path: Path) -> Iterator[SeaweedFS]:
     made.end()
 
 
-def flags(seaweed: SeaweedFS) -> list[str]:
-    """Without a gate."""
+def direct_flags(seaweed: SeaweedFS) -> list[str]:
+    """Returns the flags that connect to SeaweedFS directly, without the fault-injecting proxy."""
     return ["--s3-endpoint-url", seaweed.url, "--s3-ca-file", str(seaweed.authority.file), "--s3-credentials-file", str(seaweed.credentials)]
 
 
 @pytest.mark.real
-def test_a_list_of_several_pages(seaweed: SeaweedFS) -> None:
+def test_snapshot_list_follows_s3_pagination(seaweed: SeaweedFS) -> None:
     bucket = seaweed.new_bucket()
     names = [f"conclave-ffffffff-1-20200101T00{number // 60:02}{number % 60:02}Z.snapshot" for number in range(1_010)]
     with ThreadPoolExecutor(8) as pool:
         list(pool.map(lambda name: seaweed.client.put_object(Bucket=bucket, Key=name), names))
-    assert [entry["file"] for entry in snapshot("list", f"s3://{bucket}", *flags(seaweed))["snapshots"]] == names[::-1]
+    assert [entry["file"] for entry in snapshot("list", f"s3://{bucket}", *direct_flags(seaweed))["snapshots"]] == names[::-1]
 
 
 @pytest.mark.real
-def test_the_next_leader_goes_on_and_a_store_that_ends_is_a_finding(seaweed: SeaweedFS, tmp_path: Path) -> None:
+def test_new_leader_continues_backups_and_a_store_outage_raises_a_finding(seaweed: SeaweedFS, tmp_path: Path) -> None:
     bucket = seaweed.new_bucket()
 
-    def own() -> list[str]:
+    def object_keys() -> list[str]:
         return seaweed.keys(bucket)
 
-    cluster = Cluster(tmp_path, options=[*WATCHED, "--snapshot-url", f"s3://{bucket}", *flags(seaweed)])
+    cluster = Cluster(tmp_path, options=[*WATCHED, "--snapshot-url", f"s3://{bucket}", *direct_flags(seaweed)])
     try:
         leader, others = cluster.start(3).leader_and_others()
         leader.client().create_secret(Name="app/db", SecretString=new_value())
         schedule(leader, "--every", "1s", "--keep", "3")
-        wait_for(own, 30, "a snapshot", every=0.5)
+        wait_for(object_keys, 30, "a snapshot", every=0.5)
         leader.kill()
-        last = own()[-1]
-        wait_for(lambda: own()[0] > last, 60, "the next leader to save and prune", every=0.5)
+        last = object_keys()[-1]
+        wait_for(lambda: object_keys()[0] > last, 60, "the next leader to save and prune", every=0.5)
         schedule(others[0], "--every", "1d")
         for node in others:
             assert json.loads(wait_for(lambda node=node: drill(node).stdout, 30, "a drill", every=0.5))["secrets"] == 1
@@ -585,9 +586,9 @@ def test_the_next_leader_goes_on_and_a_store_that_ends_is_a_finding(seaweed: Sea
 @pytest.mark.real
 @pytest.mark.timeout(7_200)
 def test_a_million_secrets_stream_in_bounded_memory(make_node: Callable[..., Node], seaweed: SeaweedFS) -> None:
-    """CONCLAVE_LONG_SECRETS gives another number."""
+    """Set CONCLAVE_LONG_SECRETS to use a different number of secrets."""
     count, bucket = int(os.environ.get("CONCLAVE_LONG_SECRETS", 1_000_000)), seaweed.new_bucket()
-    node = make_node(log_level="info", options=["--audit", "false", "--snapshot-url", f"s3://{bucket}", *flags(seaweed)])
+    node = make_node(log_level="info", options=["--audit", "false", "--snapshot-url", f"s3://{bucket}", *direct_flags(seaweed)])
     node.start()
     call_many(node, "CreateSecret", count, lambda n: {"Name": f"many/{n:07}", "ClientRequestToken": new_token(), "SecretString": f"{n:0256}"})
     node.stop()
@@ -611,5 +612,5 @@ def test_a_million_secrets_stream_in_bounded_memory(make_node: Callable[..., Nod
     drilling = growth_until("restored the newest snapshot as a test")
     [saved] = snapshot("list", "--data-dir", node.data)["snapshots"]
     print(f"{count} secrets, {saved['bytes'] >> 20} MiB in {seconds:.0f} s: {saving >> 20} MiB more to save, {drilling >> 20} MiB to drill")
-    # Far more than one part: the allocator keeps freed parts for each thread.
+    # The bound is far above the size of one part, because the allocator keeps freed parts for each thread.
     assert max(saving, drilling) < 192 << 20 < saved["bytes"]

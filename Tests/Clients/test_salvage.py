@@ -1,4 +1,6 @@
-"""`snapshot restore --salvage` keeps what is readable of the only copy, and grants nothing that a lost row has denied."""
+"""`snapshot restore --salvage` recovers the readable data from the only copy, and never grants access that a lost row
+denied.
+"""
 from __future__ import annotations
 
 import json
@@ -10,21 +12,21 @@ import pytest
 
 from harness.program import Program
 from harness.state_file import PAGE_BYTES, StateFile
-from support.contents import everything
-from support.damage import OTHERS, VALUE, fill, lift_the_deny
+from support.contents import all_secrets
+from support.damage import OTHERS, VALUE, fill, hide_resource_policy
 from support.keys import make_key, outcome
 from support.marks import IS_LONG, LONG
 from support.node import Node
 from support.operator import conclave, refusal
-from support.release import LEFT, previous, rotate, unpack
-from test_releases import lasting
+from support.release import FIXTURES, previous, rotate, unpack
+from test_releases import without_deleted_secrets
 
 pytestmark = pytest.mark.about("backups")
 
 
 @pytest.fixture(scope="module")
 def original(tmp_path_factory):
-    """A stopped node, and a snapshot of it."""
+    """A stopped node with test data, and a snapshot in its directory."""
     node = Node(tmp_path_factory.mktemp("original"))
     node.init()
     try:
@@ -48,7 +50,9 @@ def copy(original, tmp_path):
 
 @pytest.fixture
 def salvage(tmp_path):
-    """Returns the new node, started, and the losses by their subjects."""
+    """Returns a function that salvages a source. It returns the new node, not yet started, and the loss messages by
+    subject.
+    """
     made = []
 
     def run(source, of):
@@ -64,17 +68,17 @@ def salvage(tmp_path):
         node.end()
 
 
-def about(losses, part):
+def losses_about(losses, part):
     return [text for subject, text in losses.items() if part in subject]
 
 
-def test_a_flipped_bit_is_put_right_and_the_log_is_replayed(original, copy, salvage):
+def test_salvage_corrects_a_flipped_bit_and_replays_the_log(original, copy, salvage):
     copy.start()
     assert "stop it first" in refusal(conclave("operator", "snapshot", "restore", "--salvage", copy.data, "--data-dir", copy.directory / "new"))
     copy.client().create_secret(Name="latest", SecretString="only in the log")
     copy.kill()
     shutil.copy(original[0].data / "state" / "data.mdb", copy.data / "state" / "data.mdb")
-    lift_the_deny(copy)
+    hide_resource_policy(copy)
     assert "add --salvage" in refusal(conclave("operator", "snapshot", "restore", copy.data, "--data-dir", copy.directory / "new"))
     node, losses = salvage(copy.data, copy)
     guarded = original[1]
@@ -84,63 +88,63 @@ def test_a_flipped_bit_is_put_right_and_the_log_is_replayed(original, copy, salv
     assert conclave("cluster", "verify", "--data-dir", node.data).returncode == 0
 
 
-def test_what_has_lost_a_policy_a_group_or_a_boundary_is_locked(original, copy, salvage):
+def test_secrets_and_users_that_lost_a_policy_group_or_boundary_are_locked(original, copy, salvage):
     guarded, file = original[1], StateFile(copy.data)
     for table, part in [
         ("policies", b""), ("identities", b"outsiders"), ("identities", b"no-values"), ("identities", b"only-lists"), ("secrets", b"other/07"),
         ("values", (12).to_bytes(8, "big")), ("parameterVersions", b""), ("keyMaterial", b""),
     ]:
-        file.spoil_value(file.row(table, part))
+        file.corrupt_value(file.row(table, part))
     node, losses = salvage(copy.data, copy)
     node.start()
-    assert "only the account's root" in about(losses, "secret:guarded")[0]
+    assert "only the account's root" in losses_about(losses, "secret:guarded")[0]
     assert [guarded.answer(node, signer) for signer in (guarded.root, guarded.reader)] == [VALUE, "AccessDeniedException"]
     for user in ("by-group", "by-managed", "by-boundary"):
-        assert "is disabled" in about(losses, f"user/{user}")[0]
+        assert "is disabled" in losses_about(losses, f"user/{user}")[0]
         assert guarded.answer(node, guarded.denied[user], "other/00") == "AccessDeniedException"
     assert guarded.answer(node, guarded.reader, "other/00") == "value 0"
-    assert about(losses, "other/07") == ["is lost"] and about(losses, "group outsiders") == ["is lost"] and about(losses, ":key/")
-    assert any("(AWSCURRENT) is lost" in text for text in about(losses, "secret:other/"))
-    assert "(AWSCURRENT) is lost" in about(losses, "secret:under-a-key")[0]
+    assert losses_about(losses, "other/07") == ["is lost"] and losses_about(losses, "group outsiders") == ["is lost"] and losses_about(losses, ":key/")
+    assert any("(AWSCURRENT) is lost" in text for text in losses_about(losses, "secret:other/"))
+    assert "(AWSCURRENT) is lost" in losses_about(losses, "secret:under-a-key")[0]
     assert node.client().put_secret_value(SecretId="under-a-key", SecretString="again")
     assert len(node.client().list_secrets(MaxResults=100)["SecretList"]) == OTHERS + 2
     ssm = node.client(service="ssm")
-    assert about(losses, "/app/setting") == ["version 1 is lost"]
+    assert losses_about(losses, "/app/setting") == ["version 1 is lost"]
     assert [version["Value"] for version in ssm.get_parameter_history(Name="/app/setting", WithDecryption=True)["Parameters"]] == ["two", "three"]
     assert outcome(ssm.get_parameter, Name="/app/setting:1") != "ok"
-    # The root can give the rights back, and nothing is left that stops a key rotation.
+    # Root can restore the permissions, and no leftover damage blocks a key rotation.
     node.client().delete_resource_policy(SecretId="guarded")
     assert guarded.answer(node, guarded.reader) == VALUE
     assert conclave("operator", "rotate-keys", "--data-dir", node.data).returncode == 0
 
 
-def test_a_snapshot_that_was_altered_is_salvaged(original, salvage, tmp_path):
+def test_corrupt_snapshot_is_salvaged(original, salvage, tmp_path):
     node, guarded = original
     content = bytearray((node.directory / "snapshot").read_bytes())
-    place = content.index(b"conclave-snapshot\n") + 3_000
-    content[place:place + 4] = bytes(byte ^ 0xFF for byte in content[place:place + 4])
+    offset = content.index(b"conclave-snapshot\n") + 3_000
+    content[offset:offset + 4] = bytes(byte ^ 0xFF for byte in content[offset:offset + 4])
     (tmp_path / "altered").write_bytes(content)
     done = conclave("operator", "snapshot", "restore", tmp_path / "altered", "--data-dir", tmp_path / "x", "--seal-key-file", node.data / "seal.key")
     assert "altered" in refusal(done)
     new, losses = salvage(tmp_path / "altered", node)
-    assert len(losses) == 1 and about(losses, "other/") == ["is lost"], losses
+    assert len(losses) == 1 and losses_about(losses, "other/") == ["is lost"], losses
     assert [guarded.answer(new.start(), guarded.denied["by-resource"]), guarded.answer(new, guarded.reader)] == ["AccessDeniedException", VALUE]
 
 
 @LONG
-def test_damage_that_the_last_release_has_saved_is_named_and_salvaged(make_node, salvage):
+def test_damage_in_a_snapshot_of_the_last_release_is_reported_and_salvaged(make_node, salvage):
     old = make_node(binary=previous("--last")).start()
     guarded = fill(old)
     assert old.stop() == 0
     file = StateFile(old.data)
-    file.spoil_value(file.row("policies"))
+    file.corrupt_value(file.row("policies"))
     snapshot = old.start().directory / "snapshot"
     assert "does not decrypt" in refusal(conclave("operator", "snapshot", "save", snapshot, "--data-dir", old.data))
     Program(Path(old.binary)).save(old.data, snapshot)
     done = conclave("operator", "snapshot", "restore", snapshot, "--data-dir", old.directory / "x", "--seal-key-file", old.data / "seal.key")
     assert 'of the table "policies" does not decrypt' in refusal(done) and "--salvage" in done.stderr
     node, losses = salvage(snapshot, old)
-    assert about(losses, "secret:guarded")
+    assert losses_about(losses, "secret:guarded")
     node.start()
     assert [guarded.answer(node, signer) for signer in (guarded.root, guarded.denied["by-resource"])] == [VALUE, "AccessDeniedException"]
 
@@ -153,7 +157,7 @@ def test_a_damaged_table_name_in_a_file_without_checksums_locks_the_secrets(make
     file = StateFile(old.data)
     file.flip(file.content.index(b"policies", file.pages[""][0] * PAGE_BYTES) + 7)
     node, losses = salvage(old.data, old)
-    assert about(losses, "secret:guarded")
+    assert losses_about(losses, "secret:guarded")
     assert guarded.answer(node.start(), guarded.denied["by-resource"]) == "AccessDeniedException"
 
 
@@ -166,7 +170,7 @@ def test_after_any_zeroed_page_no_denied_caller_gets_the_value(original, copy, s
         file.zero(page)
         node, losses = salvage(copy.data, copy)
         node.start(wait=False)
-        # The root's key may be lost, and `start` would call with it.
+        # Wait for the address file instead of the usual readiness call, which needs the root key that may be lost.
         node.wait_for_start((node.data / "address").exists)
         node.port = int((node.data / "address").read_text().rpartition(":")[2])
         assert VALUE not in [guarded.answer(node, signer) for signer in guarded.denied.values()], table
@@ -174,9 +178,9 @@ def test_after_any_zeroed_page_no_denied_caller_gets_the_value(original, copy, s
         node.end()
 
 
-@pytest.mark.parametrize("release", [pytest.param(file, marks=LONG) for file in sorted(LEFT.glob("*.tar.xz"))], ids=lambda file: file.name)
-def test_a_sound_directory_of_each_release_loses_nothing(release, salvage, tmp_path):
-    told, old = unpack(release, tmp_path), Node(tmp_path)
+@pytest.mark.parametrize("release", [pytest.param(file, marks=LONG) for file in sorted(FIXTURES.glob("*.tar.xz"))], ids=lambda file: file.name)
+def test_salvaging_an_intact_directory_of_any_release_loses_nothing(release, salvage, tmp_path):
+    recorded, old = unpack(release, tmp_path), Node(tmp_path)
     old.secret_access_key = (tmp_path / "access-key").read_text()
     node, losses = salvage(old.data, old)
-    assert losses == {} and lasting(everything(node.start().client())) == lasting(told["contents"])
+    assert losses == {} and without_deleted_secrets(all_secrets(node.start().client())) == without_deleted_secrets(recorded["contents"])

@@ -1,4 +1,4 @@
-"""Several seals at once: what opens a node and a snapshot, what happens when it does not, and closing."""
+"""Multiple seals: opening nodes and snapshots, failures to open them, and `operator close`."""
 from __future__ import annotations
 
 import json
@@ -20,8 +20,8 @@ from support.keys import make_key
 from support.marks import LONG
 from support.node import Node, executable, new_value
 from support.operator import refusal
-from support.release import LEFT, unpack
-from support.seals import TPM, WATCHED, add_shares, open_node, operator, run, said, seals, wait_until
+from support.release import FIXTURES, unpack
+from support.seals import TPM, WATCHED, add_shares, open_node, operator, run, seals, stdout_of, wait_until
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("seals")
@@ -29,12 +29,12 @@ pytestmark = pytest.mark.about("seals")
 VALUE = new_value()
 
 
-def store(node: Node) -> Node:
+def store_secret(node: Node) -> Node:
     node.client().create_secret(Name="kept", SecretString=VALUE)
     return node
 
 
-def serves(node: Node, name: str = "kept") -> bool:
+def serves_secret(node: Node, name: str = "kept") -> bool:
     node.wait_until_serving()
     return node.client().get_secret_value(SecretId=name)["SecretString"] == VALUE
 
@@ -44,79 +44,79 @@ def restart_sealed(node: Node, status: str = "sealed", **options) -> None:
     wait_until(node.start(wait=False, same_port=True, **options), status)
 
 
-def private(path, content: bytes):
+def write_private_file(path, content: bytes):
     path.write_bytes(content)
     path.chmod(0o600)
     return path
 
 
 @pytest.fixture
-def one(make_node):
-    return store(make_node(options=WATCHED).start())
+def single_node(make_node):
+    return store_secret(make_node(options=WATCHED).start())
 
 
 @pytest.fixture
-def three(tmp_path):
+def three_nodes(tmp_path):
     cluster = Cluster(tmp_path, options=WATCHED)
     try:
-        store(cluster.start().nodes[0])
+        store_secret(cluster.start().nodes[0])
         yield cluster
     finally:
         cluster.end()
 
 
-def test_shares_open_a_node_one_holder_after_the_other(one, tmp_path):
-    old, shares = add_shares(one, "old"), add_shares(one)
-    said(operator(one, "seal", "remove", "old"))
+def test_shares_entered_one_at_a_time_open_a_node(single_node, tmp_path):
+    old, shares = add_shares(single_node, "old"), add_shares(single_node)
+    stdout_of(operator(single_node, "seal", "remove", "old"))
     for command in ("test", "remove"):
-        assert shares[0] not in refusal(operator(one, "seal", command, shares[0]))
-    assert "Each share is right" in said(operator(one, "seal", "test", shares=shares[:1]))
-    assert "opens this node" in said(operator(one, "seal", "test", shares=shares[1:]))
-    assert "--shares" in refusal(operator(one, "seal", "remove", "file"))
-    said(operator(one, "seal", "remove", "file", shares=shares))
-    assert "last seal" in refusal(operator(one, "seal", "remove", "shares", shares=shares))
-    restart_sealed(one)
-    assert metrics(one) == {"conclave_sealed": 1}
-    assert "is sealed" in refusal(run("cluster", "status", "--data-dir", one.data))
-    assert "--shares" in refusal(operator(one, "open"))
-    assert "the node is sealed" in one.log_tail()
+        assert shares[0] not in refusal(operator(single_node, "seal", command, shares[0]))
+    assert "Each share is right" in stdout_of(operator(single_node, "seal", "test", shares=shares[:1]))
+    assert "opens this node" in stdout_of(operator(single_node, "seal", "test", shares=shares[1:]))
+    assert "--shares" in refusal(operator(single_node, "seal", "remove", "file"))
+    stdout_of(operator(single_node, "seal", "remove", "file", shares=shares))
+    assert "last seal" in refusal(operator(single_node, "seal", "remove", "shares", shares=shares))
+    restart_sealed(single_node)
+    assert metrics(single_node) == {"conclave_sealed": 1}
+    assert "is sealed" in refusal(run("cluster", "status", "--data-dir", single_node.data))
+    assert "--shares" in refusal(operator(single_node, "open"))
+    assert "the node is sealed" in single_node.log_tail()
     for given in ([], shares):
-        said(run("check", "--data-dir", one.data, shares=given))
+        stdout_of(run("check", "--data-dir", single_node.data, shares=given))
 
-    assert "has 1 of the 2 shares" in said(operator(one, "open", shares=shares[2:]))
+    assert "has 1 of the 2 shares" in stdout_of(operator(single_node, "open", shares=shares[2:]))
     wrong = shares[0][:-1] + ("A" if shares[0][-1] != "A" else "B")
     for share, reason in ((shares[2], "entered already"), (old[0], "another set"), (wrong, "wrong character"), (shares[0][:-1], "this has 55")):
-        assert reason in refusal(operator(one, "open", shares=[share]))
+        assert reason in refusal(operator(single_node, "open", shares=[share]))
     sloppy = "# of the safe\r\n\r\n Share 1: " + shares[0].lower().replace("-", " ").replace("0", "O") + " \r\n"
-    said(operator(one, "open", "--share-file", private(tmp_path / "share.txt", sloppy.encode("utf-16"))))
-    assert serves(one)
+    stdout_of(operator(single_node, "open", "--share-file", write_private_file(tmp_path / "share.txt", sloppy.encode("utf-16"))))
+    assert serves_secret(single_node)
 
-    assert "3 1" in json.dumps(awaited(one, "NodeOpened"))
-    trail = records(one)
+    assert "3 1" in json.dumps(awaited(single_node, "NodeOpened"))
+    trail = records(single_node)
     assert [bool(record.get("errorMessage")) for record in trail if record["eventName"] == "EnterShare"] == [False, True, True, True, True, False]
     assert {"AddSeal", "RemoveSeal"} <= {record["eventName"] for record in trail}
-    said(run("audit", "verify", "--data-dir", one.data))
-    written = json.dumps(trail).encode() + one.log.read_bytes() + (one.data / "keyring").read_bytes()
+    stdout_of(run("audit", "verify", "--data-dir", single_node.data))
+    written = json.dumps(trail).encode() + single_node.log.read_bytes() + (single_node.data / "keyring").read_bytes()
     assert not any(share[18:40].encode() in written for share in shares)
 
 
-def test_a_terminal_shows_no_share_and_forgives_a_slip(one):
-    shares = add_shares(one)
-    ours, theirs = pty.openpty()
-    command = [executable(), "operator", "seal", "test", "--shares", "--data-dir", one.data]
-    with subprocess.Popen(command, stdin=theirs, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
-        wait_for(lambda: not termios.tcgetattr(theirs)[3] & termios.ECHO, 30, "the question")
-        os.write(ours, "\n".join([shares[0], "slip", shares[1], shares[2], ""]).encode())
-        shown = process.communicate(timeout=30)[0]
-    assert "Not taken" in shown and "opens this node" in shown
-    assert termios.tcgetattr(theirs)[3] & termios.ECHO and not select.select([ours, theirs], [], [], 0)[0]
-    os.close(ours)
-    os.close(theirs)
+def test_share_prompt_hides_input_and_tolerates_a_typo(single_node):
+    shares = add_shares(single_node)
+    controller, device = pty.openpty()
+    command = [executable(), "operator", "seal", "test", "--shares", "--data-dir", single_node.data]
+    with subprocess.Popen(command, stdin=device, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
+        wait_for(lambda: not termios.tcgetattr(device)[3] & termios.ECHO, 30, "the question")
+        os.write(controller, "\n".join([shares[0], "slip", shares[1], shares[2], ""]).encode())
+        output = process.communicate(timeout=30)[0]
+    assert "Not taken" in output and "opens this node" in output
+    assert termios.tcgetattr(device)[3] & termios.ECHO and not select.select([controller, device], [], [], 0)[0]
+    os.close(controller)
+    os.close(device)
 
 
-def test_files_and_credentials_stand_in_for_each_other(make_node, tmp_path):
+def test_file_and_credential_seals_are_interchangeable(make_node, tmp_path):
     environment = {"CREDENTIALS_DIRECTORY": str(tmp_path)}
-    node = store(make_node().start(environment=environment))
+    node = store_secret(make_node().start(environment=environment))
     for arguments, reason in (
         (["remove", "file"], "last seal"), (["remove", "other"], "there are: file"), (["add", "credential", "root"], "LoadCredentialEncrypted"),
         (["add", "file", tmp_path / "spare"], "--name"), (["add", "tpm", "--name", "a b"], "letters"),
@@ -124,199 +124,199 @@ def test_files_and_credentials_stand_in_for_each_other(make_node, tmp_path):
     ):
         assert reason in refusal(operator(node, "seal", *arguments))
     assert b"several" not in (node.data / "keyring").read_bytes()
-    credential = private(tmp_path / "root", os.urandom(32))
-    said(operator(node, "seal", "add", "credential", "root"))
-    said(operator(node, "seal", "add", "file", tmp_path / "spare", "--name", "spare"))
-    said(operator(node, "seal", "remove", "file"))
+    credential = write_private_file(tmp_path / "root", os.urandom(32))
+    stdout_of(operator(node, "seal", "add", "credential", "root"))
+    stdout_of(operator(node, "seal", "add", "file", tmp_path / "spare", "--name", "spare"))
+    stdout_of(operator(node, "seal", "remove", "file"))
     (tmp_path / "spare").unlink()
     assert "put it back" in operator(node, "seal", "test", "spare").stdout
-    private(tmp_path / "spare", os.urandom(32))
+    write_private_file(tmp_path / "spare", os.urandom(32))
     tried = operator(node, "seal", "test")
     assert tried.returncode == 1 and "'credential' opens" in tried.stdout and "'spare' does not open" in tried.stdout
     assert "was replaced" in refusal(operator(node, "seal", "remove", "credential"))
     node.kill()
     assert seals(node) == {"credential", "spare"}
-    assert serves(node.start(environment=environment))
+    assert serves_secret(node.start(environment=environment))
     node.kill()
     credential.unlink()
     assert node.start(wait=False, environment=environment).process.wait(30) == 1 and "seal 'spare'" in node.log_tail()
 
 
 @pytest.mark.skipif(not shutil.which("swtpm"), reason="swtpm is missing: apt-get install swtpm tpm2-openssl libtss2-tcti-swtpm0")
-def test_a_tpm_opens_its_node_and_no_other_tpm_does(make_node, tmp_path):
+def test_only_the_original_tpm_opens_a_node(make_node, tmp_path):
     tpm = TPM()
-    node = store(make_node(options=WATCHED).start(environment=tpm.environment))
+    node = store_secret(make_node(options=WATCHED).start(environment=tpm.environment))
     assert "no TPM can be reached" in refusal(operator(node, "seal", "add", "tpm"))
     with tpm.running(tmp_path / "own"):
-        said(operator(node, "seal", "add", "tpm"))
+        stdout_of(operator(node, "seal", "add", "tpm"))
         wait_for(lambda: metrics(node).get('conclave_seal_usable{seal="tpm"}') == 1, 30, "the node's own trial", every=0.2)
-        said(operator(node, "seal", "remove", "file"))
+        stdout_of(operator(node, "seal", "remove", "file"))
     with tpm.running(tmp_path / "other"):
         restart_sealed(node, environment=tpm.environment)
         wait_for(lambda: "the TPM refuses" in node.log_tail(), 30, "the reason")
     with tpm.running(tmp_path / "own"):
-        assert serves(node)
+        assert serves_secret(node)
 
 
 def add_kms(node: Node, kms: Node, key: str) -> subprocess.CompletedProcess:
     profile = f"[default]\r\naws_access_key_id = {kms.access_key_id}\r\naws_secret_access_key = {kms.secret_access_key}\r\n"
     return operator(
         node, "seal", "add", "kms", "--endpoint-url", kms.endpoint, "--region", kms.region, "--key-id", key, "--ca-bundle", kms.ca_file,
-        "--credentials-file", private(kms.directory / "credentials", profile.encode("utf-8-sig")))
+        "--credentials-file", write_private_file(kms.directory / "credentials", profile.encode("utf-8-sig")))
 
 
 @pytest.fixture
 def kms(make_node):
-    """Another Conclave."""
+    """A second Conclave node that acts as the external KMS."""
     return make_node(port=free_ports(1)[0]).start(same_port=True)
 
 
-def test_a_node_waits_for_its_kms(one, kms, tmp_path):
+def test_sealed_node_waits_for_its_kms(single_node, kms, tmp_path):
     client, key = kms.client(service="kms"), make_key(kms)
-    assert "is in this cluster" in refusal(add_kms(one, one, make_key(one)))
-    assert "NotFoundException" in refusal(add_kms(one, kms, "alias/seal"))
+    assert "is in this cluster" in refusal(add_kms(single_node, single_node, make_key(single_node)))
+    assert "NotFoundException" in refusal(add_kms(single_node, kms, "alias/seal"))
     client.create_alias(AliasName="alias/seal", TargetKeyId=key)
-    said(add_kms(one, kms, "alias/seal"))
+    stdout_of(add_kms(single_node, kms, "alias/seal"))
     client.delete_alias(AliasName="alias/seal")
     client.rotate_key_on_demand(KeyId=key)
-    said(operator(one, "seal", "remove", "file"))
+    stdout_of(operator(single_node, "seal", "remove", "file"))
 
     client.disable_key(KeyId=key)
-    assert "DisabledException" in operator(one, "seal", "test").stdout
-    assert metrics(one)['conclave_seal_usable{seal="kms"}'] == 0
+    assert "DisabledException" in operator(single_node, "seal", "test").stdout
+    assert metrics(single_node)['conclave_seal_usable{seal="kms"}'] == 0
     client.enable_key(KeyId=key)
     kms.stop()
-    assert serves(one)
-    said(operator(one, "snapshot", "save", tmp_path / "snapshot"))
-    restart_sealed(one)
-    wait_for(lambda: f"no answer from {kms.endpoint}" in one.log_tail(), 30, "the reason")
-    restart_sealed(one)
+    assert serves_secret(single_node)
+    stdout_of(operator(single_node, "snapshot", "save", tmp_path / "snapshot"))
+    restart_sealed(single_node)
+    wait_for(lambda: f"no answer from {kms.endpoint}" in single_node.log_tail(), 30, "the reason")
+    restart_sealed(single_node)
     kms.start(same_port=True)
-    assert serves(one)
-    said(run("operator", "snapshot", "inspect", tmp_path / "snapshot", "--seal", "kms"))
+    assert serves_secret(single_node)
+    stdout_of(run("operator", "snapshot", "inspect", tmp_path / "snapshot", "--seal", "kms"))
 
 
 @LONG
-def test_keys_are_rotated_with_no_seal_at_hand(one, kms, tmp_path):
-    old, shares = add_shares(one, "old"), add_shares(one)
-    said(add_kms(one, kms, make_key(kms)))
-    said(operator(one, "seal", "remove", "file"))
-    said(operator(one, "snapshot", "save", tmp_path / "before"))
-    said(operator(one, "seal", "remove", "old"))
+def test_key_rotation_needs_no_available_seal(single_node, kms, tmp_path):
+    old, shares = add_shares(single_node, "old"), add_shares(single_node)
+    stdout_of(add_kms(single_node, kms, make_key(kms)))
+    stdout_of(operator(single_node, "seal", "remove", "file"))
+    stdout_of(operator(single_node, "snapshot", "save", tmp_path / "before"))
+    stdout_of(operator(single_node, "seal", "remove", "old"))
     kms.stop()
-    said(operator(one, "rotate-keys"))
+    stdout_of(operator(single_node, "rotate-keys"))
 
-    said(operator(one, "snapshot", "save", tmp_path / "after"))
-    said(run("operator", "snapshot", "inspect", tmp_path / "after", shares=shares))
+    stdout_of(operator(single_node, "snapshot", "save", tmp_path / "after"))
+    stdout_of(run("operator", "snapshot", "inspect", tmp_path / "after", shares=shares))
     assert "another set" in refusal(run("operator", "snapshot", "inspect", tmp_path / "after", shares=old))
     restoring = ("snapshot", "restore-secret", "kept", "--from", tmp_path / "before", "--as", "again")
-    assert "before the keys were rotated" in refusal(operator(one, *restoring))
-    said(operator(one, *restoring, shares=old))
-    restart_sealed(one)
-    open_node(one, shares)
-    assert serves(one) and serves(one, "again")
+    assert "before the keys were rotated" in refusal(operator(single_node, *restoring))
+    stdout_of(operator(single_node, *restoring, shares=old))
+    restart_sealed(single_node)
+    open_node(single_node, shares)
+    assert serves_secret(single_node) and serves_secret(single_node, "again")
     kms.start(same_port=True)
-    said(operator(one, "seal", "test", "kms"))
+    stdout_of(operator(single_node, "seal", "test", "kms"))
 
 
-def test_the_keyring_of_an_old_release_stays_until_the_upgrade_is_finished(tmp_path, request):
-    unpack(LEFT / "0.5.0.tar.xz", tmp_path)
+def test_old_keyring_is_unchanged_until_the_upgrade_finishes(tmp_path, request):
+    unpack(FIXTURES / "0.5.0.tar.xz", tmp_path)
     node = Node(tmp_path)
     request.addfinalizer(node.end)
     before = (node.data / "keyring").read_bytes()
-    said(run("cluster", "upgrade", "--hold", "--data-dir", node.data))
+    stdout_of(run("cluster", "upgrade", "--hold", "--data-dir", node.data))
     wait_for((node.start(wait=False).data / "address").exists, 60, "the node")
     for command in (["seal", "add", "shares"], ["close"]):
         assert "upgrade" in refusal(operator(node, *command))
     assert (node.data / "keyring").read_bytes() == before
-    said(run("cluster", "upgrade", "--activate", "--data-dir", node.data))
-    said(operator(node, "seal", "test", shares=add_shares(node)))
-    said(operator(node, "seal", "test", "file"))
+    stdout_of(run("cluster", "upgrade", "--activate", "--data-dir", node.data))
+    stdout_of(operator(node, "seal", "test", shares=add_shares(node)))
+    stdout_of(operator(node, "seal", "test", "file"))
 
 
 @LONG
 def test_snapshots_open_with_shares_alone(make_node, tmp_path):
     (tmp_path / "scheduled").mkdir()
-    node = store(make_node(options=[*WATCHED, "--snapshot-directory", str(tmp_path / "scheduled")]).start())
+    node = store_secret(make_node(options=[*WATCHED, "--snapshot-directory", str(tmp_path / "scheduled")]).start())
     shares, file = add_shares(node), tmp_path / "snapshot"
-    said(operator(node, "seal", "remove", "file", shares=shares))
-    said(operator(node, "snapshot", "save", file))
+    stdout_of(operator(node, "seal", "remove", "file", shares=shares))
+    stdout_of(operator(node, "snapshot", "save", file))
     assert awaited(node, "LendRootKey")
-    said(operator(node, "snapshot", "schedule", "--every", "1h"))
+    stdout_of(operator(node, "snapshot", "schedule", "--every", "1h"))
     scheduled = json.loads(wait_for(lambda: operator(node, "snapshot", "drill", "--format", "json").stdout, 60, "a proof", every=0.3))["file"]
-    said(operator(node, "snapshot", "restore-secret", "kept", "--from", file, "--as", "again"))
-    assert serves(node, "again")
+    stdout_of(operator(node, "snapshot", "restore-secret", "kept", "--from", file, "--as", "again"))
+    assert serves_secret(node, "again")
     node.kill()
 
     assert "--shares" in refusal(run("cluster", "recover", "--data-dir", node.data))
-    said(run("cluster", "recover", "--data-dir", node.data, shares=shares))
+    stdout_of(run("cluster", "recover", "--data-dir", node.data, shares=shares))
     assert "its seals: shares" in refusal(run("operator", "snapshot", "inspect", file, "--seal-key-file", node.data / "seal.key"))
     assert "too few shares" in refusal(run("operator", "snapshot", "inspect", file, shares=shares[:1]))
     shutil.rmtree(node.data)
-    assert "1 secret" in said(run("operator", "snapshot", "inspect", scheduled, shares=shares[1:]))
-    assert "operator open --shares" in said(operator(node, "snapshot", "restore", file, shares=shares[:2]))
+    assert "1 secret" in stdout_of(run("operator", "snapshot", "inspect", scheduled, shares=shares[1:]))
+    assert "operator open --shares" in stdout_of(operator(node, "snapshot", "restore", file, shares=shares[:2]))
     wait_until(node.start(wait=False), "sealed")
     open_node(node, shares[::2])
-    assert serves(node)
-    said(operator(node, "seal", "add", "file", tmp_path / "new.key"))
+    assert serves_secret(node)
+    stdout_of(operator(node, "seal", "add", "file", tmp_path / "new.key"))
     node.kill()
-    assert serves(node.start())
+    assert serves_secret(node.start())
 
 
 @LONG
-def test_shares_reach_nodes_that_were_down_or_join_later(three, tmp_path):
-    leader, (down, _) = three.leader_and_others()
+def test_shares_reach_nodes_that_were_down_or_join_later(three_nodes, tmp_path):
+    leader, (down, _) = three_nodes.leader_and_others()
     down.kill()
     shares = add_shares(leader)
-    for node in (down.start(same_port=True), three.join()):
+    for node in (down.start(same_port=True), three_nodes.join()):
         wait_for(lambda node=node: seals(node) == {"file", "shares"}, 30, "the shares", every=0.2)
-    said(operator(leader, "snapshot", "save", tmp_path / "snapshot"))
+    stdout_of(operator(leader, "snapshot", "save", tmp_path / "snapshot"))
     restored = Node(tmp_path / "restored")
-    said(operator(restored, "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", down.data / "seal.key"))
+    stdout_of(operator(restored, "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", down.data / "seal.key"))
     assert seals(restored) == {"file", "shares"}
     assert "does not open" in refusal(run("cluster", "recover", "--data-dir", restored.data, "--seal-key-file", leader.data / "seal.key"))
 
-    said(operator(down, "seal", "remove", "file", shares=shares))
-    assert f"last seal of node {three.number(down)}" in refusal(operator(leader, "seal", "remove", "shares"))
-    # The leader's own file is no proof for that node.
+    stdout_of(operator(down, "seal", "remove", "file", shares=shares))
+    assert f"last seal of node {three_nodes.number(down)}" in refusal(operator(leader, "seal", "remove", "shares"))
+    # The leader's own file seal does not prove that the other node could still be opened.
     shares = add_shares(leader, "second")
     assert "none of its own" in refusal(operator(leader, "seal", "remove", "shares"))
-    said(operator(leader, "seal", "remove", "shares", shares=shares))
+    stdout_of(operator(leader, "seal", "remove", "shares", shares=shares))
     wait_for(lambda: seals(down) == {"second"}, 30, "the new shares", every=0.2)
     restart_sealed(down)
     status = ("cluster", "status", "--data-dir", leader.data)
 
     def row() -> tuple:
-        (found,) = (row for row in json.loads(run(*status, "--format", "json").stdout)["nodes"] if row["id"] == three.number(down))
+        (found,) = (row for row in json.loads(run(*status, "--format", "json").stdout)["nodes"] if row["id"] == three_nodes.number(down))
         return found["role"], found.get("sealed")
 
     wait_for(lambda: row() == ("unreachable", True), 30, "it to count as down, and sealed", every=0.3)
-    shown = run(*status)
-    assert shown.returncode == 1 and " sealed " in shown.stdout and "conclave operator open" in shown.stdout and "does not answer" not in shown.stdout
+    done = run(*status)
+    assert done.returncode == 1 and " sealed " in done.stdout and "conclave operator open" in done.stdout and "does not answer" not in done.stdout
     down.kill()
     wait_for(lambda: row() == ("unreachable", None), 30, "it to count as dead", every=0.3)
     wait_until(down.start(wait=False, same_port=True), "sealed")
     open_node(down, shares)
-    assert serves(down)
+    assert serves_secret(down)
     wait_for(lambda: row() == ("follower", None), 30, "it to be back", every=0.3)
 
 
-def test_a_closed_node_has_no_key_in_its_memory(one):
-    keys = Keys(one.data)
+def test_a_closed_node_has_no_key_in_its_memory(single_node):
+    keys = Keys(single_node.data)
     try:
-        assert keys.found_in(memory(one.pid)), "the search finds what is there"
+        assert keys.found_in(memory(single_node.pid)), "the search finds what is there"
     except PermissionError:
         pytest.skip("only root may read the memory of a node")
-    said(operator(one, "close"))
-    keys.held["seal"] = (one.data / "seal.key").read_bytes()
-    assert keys.found_in(memory(one.pid)) == set()
+    stdout_of(operator(single_node, "close"))
+    keys.held["seal"] = (single_node.data / "seal.key").read_bytes()
+    assert keys.found_in(memory(single_node.pid)) == set()
 
 
 @LONG
-def test_closing_holds_through_restarts_and_finds_who_missed_it(three):
-    leader, (second, third) = three.leader_and_others()
-    assert said(operator(second, "close")).count("is closed") == 3
-    for node in three.nodes:
+def test_close_persists_across_restarts_and_reaches_nodes_that_were_down(three_nodes):
+    leader, (second, third) = three_nodes.leader_and_others()
+    assert stdout_of(operator(second, "close")).count("is closed") == 3
+    for node in three_nodes.nodes:
         wait_until(node, "closed")
         with pytest.raises(ConnectionRefusedError):
             node.connect()
@@ -324,15 +324,15 @@ def test_closing_holds_through_restarts_and_finds_who_missed_it(three):
     open_node(leader)
     wait_until(second, "closed")
 
-    # Without a majority.
+    # Only the former leader is open, so this close has no quorum.
     done = operator(leader, "close")
     assert done.returncode == 1 and "No majority" in done.stdout
-    for node in three.nodes:
+    for node in three_nodes.nodes:
         open_node(node)
-    three.wait_until_healthy()
-    assert serves(third) and awaited(leader, "CloseCluster") and len(awaited(leader, "NodeClosed")) == 4
+    three_nodes.wait_until_healthy()
+    assert serves_secret(third) and awaited(leader, "CloseCluster") and len(awaited(leader, "NodeClosed")) == 4
 
-    leader, (second, away) = three.leader_and_others()
+    leader, (second, away) = three_nodes.leader_and_others()
     away.kill()
     done = operator(leader, "close")
     assert done.returncode == 1 and "when it next hears" in done.stdout
@@ -341,12 +341,12 @@ def test_closing_holds_through_restarts_and_finds_who_missed_it(three):
         open_node(node)
     wait_until(away.start(same_port=True, wait=False), "closed")
     open_node(away)
-    assert serves(three.join()) and serves(away)
+    assert serves_secret(three_nodes.join()) and serves_secret(away)
 
 
 @LONG
-def test_a_closing_goes_on_when_its_command_is_ended(three):
-    leader, (second, hanging) = three.leader_and_others()
+def test_close_continues_after_its_command_is_killed(three_nodes):
+    leader, (second, hanging) = three_nodes.leader_and_others()
     hanging.process.send_signal(signal.SIGSTOP)
     with subprocess.Popen([executable(), "operator", "close", "--data-dir", leader.data]) as command:
         wait_for((leader.data / "closing").exists, 30, "the closing to begin")

@@ -1,4 +1,4 @@
-"""What a policy says of a tag, a secret, a user or a function's session holds in whatever form a call names it."""
+"""Policies on a tag, secret, user or function session cannot be bypassed by referring to it in another form."""
 from __future__ import annotations
 
 import json
@@ -12,7 +12,7 @@ from support.cluster import Cluster
 from support.denials import EVERYTHING, deny
 from support.functions import Turn, make_role, policy, register, wait_for_event
 from support.identities import as_somebody
-from support.keys import Somebody, outcome, user
+from support.keys import Identity, outcome, user
 from support.node import Node, executable, new_name, new_value
 from support.operator import conclave
 from support.refusals import refusal
@@ -21,7 +21,7 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("iam")
 
-DENIED, ENDED = "AccessDeniedException", "UnrecognizedClientException"
+DENIED, SESSION_ENDED = "AccessDeniedException", "UnrecognizedClientException"
 READ, CREATE = "secretsmanager:GetSecretValue", "secretsmanager:CreateSecret"
 
 
@@ -29,26 +29,26 @@ def allow(action: str, **more: Any) -> dict:
     return {**EVERYTHING, "Action": action, **more}
 
 
-def with_policy(node: Node, *statements: dict) -> Somebody:
+def user_with_policy(node: Node, *statements: dict) -> Identity:
     somebody = user(node)
     node.client(service="iam").put_user_policy(UserName=somebody.arn.split("/")[-1], PolicyName="own", PolicyDocument=policy(*statements))
     return somebody
 
 
-def explain(node: Node, who: Somebody, action: str, resource: str) -> dict:
-    question = ("--principal", who.arn, "--action", action, "--resource", resource)
-    return json.loads(conclave("access", "explain", "--data-dir", node.data, *question, "--format", "json").stdout)
+def explain(node: Node, who: Identity, action: str, resource: str) -> dict:
+    arguments = ("--principal", who.arn, "--action", action, "--resource", resource)
+    return json.loads(conclave("access", "explain", "--data-dir", node.data, *arguments, "--format", "json").stdout)
 
 
-# ---------------------------------------------------------------- tag keys in two spellings
+# ---------------------------------------------------------------- tag keys that differ only in case
 
 
 def tags(**pairs: str) -> list[dict]:
     return [{"Key": key, "Value": value} for key, value in pairs.items()]
 
 
-def tagging(node: Node, who: Somebody, operation: str) -> Any:
-    """A call of `who` that takes tags."""
+def tagging_call(node: Node, who: Identity, operation: str) -> Any:
+    """Returns a function that calls the operation as `who` with the given tags."""
     if operation == "CreateSecret":
         return lambda given: who.sm.create_secret(Name=new_name(), Tags=given)
     if operation == "TagResource":
@@ -70,8 +70,8 @@ def tagging(node: Node, who: Somebody, operation: str) -> Any:
         (allow("*", Condition={"StringEquals": {"aws:RequestTag/team": "green"}}),),
     ],
     ids=["deny red", "allow green"])
-def test_each_spelling_of_a_request_tag_must_be_allowed(node, operation, statements):
-    call = tagging(node, with_policy(node, *statements), operation)
+def test_every_case_variant_of_a_request_tag_must_be_allowed(node, operation, statements):
+    call = tagging_call(node, user_with_policy(node, *statements), operation)
     for pairs in (tags(TEAM="green", team="red"), tags(team="red", TEAM="green")):
         assert outcome(call, given=pairs).startswith("AccessDenied")
     assert outcome(call, given=tags(TEAM="green", team="green", OTHER="a", other="b")) == "ok"
@@ -85,21 +85,21 @@ def test_each_spelling_of_a_request_tag_must_be_allowed(node, operation, stateme
         ((allow("*", Condition={"StringEquals": {"aws:ResourceTag/env": "dev"}}),), "allowed"),
     ],
     ids=["deny prod", "allow all but prod", "allow dev"])
-def test_an_older_spelling_of_a_resource_tag_hides_no_forbidden_value(node, sm, secret, name, statements, decision):
-    who, kms = with_policy(node, *statements), node.client(service="kms")
+def test_case_variant_of_a_resource_tag_does_not_hide_a_denied_value(node, sm, secret, name, statements, decision):
+    who, kms = user_with_policy(node, *statements), node.client(service="kms")
     key = kms.create_key()["KeyMetadata"]["Arn"]
 
-    def after_tag(tag: str, value: str) -> set[str]:
+    def outcomes_after_tagging(tag: str, value: str) -> set[str]:
         sm.tag_resource(SecretId=name, Tags=tags(**{tag: value}))
         kms.tag_resource(KeyId=key, Tags=[{"TagKey": tag, "TagValue": value}])
         return {outcome(who.sm.get_secret_value, SecretId=name), outcome(who.kms.encrypt, KeyId=key, Plaintext=b"x")}
 
-    assert after_tag("ENV", "dev") == {"ok"}
-    assert after_tag("env", "prod") == {"ok" if decision == "allowed" else DENIED}
+    assert outcomes_after_tagging("ENV", "dev") == {"ok"}
+    assert outcomes_after_tagging("env", "prod") == {"ok" if decision == "allowed" else DENIED}
     assert [explain(node, who, *asked)["decision"] for asked in ((READ, name), ("kms:Encrypt", key))] == [decision] * 2
 
 
-def test_a_session_takes_no_tag_key_twice(node):
+def test_session_tags_reject_keys_that_differ_only_in_case(node):
     who = user(node, "sts:*")
     trust = policy({"Effect": "Allow", "Action": ["sts:AssumeRole", "sts:TagSession"], "Principal": {"AWS": who.arn}})
     role = node.client(service="iam").create_role(RoleName=new_name("r"), AssumeRolePolicyDocument=trust)["Role"]["Arn"]
@@ -117,21 +117,21 @@ def test_a_session_takes_no_tag_key_twice(node):
 @pytest.mark.parametrize(("effect", "element"), [("Allow", "Resource"), ("Allow", "NotResource"), ("Deny", "Resource"), ("Deny", "NotResource")])
 def test_a_new_secret_is_matched_with_and_without_its_suffix(node, name, effect, element, ending):
     statement = {"Effect": effect, "Action": "secretsmanager:*", element: node.arn(name + ending)}
-    who = with_policy(node, statement, *([EVERYTHING] if effect == "Deny" else []))
+    who = user_with_policy(node, statement, *([EVERYTHING] if effect == "Deny" else []))
     is_allowed = (effect == "Allow") == (element == "Resource")
-    for asked, expected in ((name, is_allowed), (name + "x", not is_allowed)):
-        answer = explain(node, who, CREATE, asked)
-        assert (answer["decision"] == "allowed", answer["resource"]) == (expected, node.arn(asked))
-        assert outcome(who.sm.create_secret, Name=asked, Tags=tags(team="blue")) == ("ok" if expected else DENIED)
+    for secret_name, expected in ((name, is_allowed), (name + "x", not is_allowed)):
+        answer = explain(node, who, CREATE, secret_name)
+        assert (answer["decision"] == "allowed", answer["resource"]) == (expected, node.arn(secret_name))
+        assert outcome(who.sm.create_secret, Name=secret_name, Tags=tags(team="blue")) == ("ok" if expected else DENIED)
 
 
-def test_a_secret_that_exists_is_matched_with_its_suffix_alone(node, name, value):
-    who = with_policy(node, allow("secretsmanager:*", Resource=node.arn(name)))
+def test_existing_secret_is_matched_only_with_its_suffix(node, name, value):
+    who = user_with_policy(node, allow("secretsmanager:*", Resource=node.arn(name)))
     who.sm.create_secret(Name=name, SecretString=value)
     assert outcome(who.sm.get_secret_value, SecretId=name) == DENIED
 
 
-def test_a_repeated_creation_confirms_no_guess_to_one_whom_the_secret_denies(node, sm, secret, name, value):
+def test_repeated_create_does_not_confirm_a_guessed_value_to_a_denied_caller(node, sm, secret, name, value):
     who = user(node, CREATE)
 
     def answer(guess: str) -> str:
@@ -145,7 +145,7 @@ def test_a_repeated_creation_confirms_no_guess_to_one_whom_the_secret_denies(nod
     assert answer(value) == answer("wrong") and "ResourceExistsException" in answer(value)
 
 
-# ---------------------------------------------------------------- the policy of a function
+# ---------------------------------------------------------------- function policies
 
 
 def principals(node: Node, function: str) -> list:
@@ -153,36 +153,36 @@ def principals(node: Node, function: str) -> list:
     return [statement["Principal"] for statement in document["Statement"]]
 
 
-def let_in(node: Node, function: str, principal: str) -> None:
+def allow_get_function(node: Node, function: str, principal: str) -> None:
     node.client(service="lambda").add_permission(FunctionName=function, StatementId=new_name("s"), Action="lambda:GetFunction", Principal=principal)
 
 
-def gets(node: Node, credentials: dict, function: str) -> str:
+def get_function_outcome(node: Node, credentials: dict, function: str) -> str:
     return outcome(as_somebody(node, credentials, "lambda").get_function, FunctionName=function)
 
 
-def test_a_function_lets_in_the_user_and_not_the_next_one_of_that_name(node):
+def test_function_permission_does_not_pass_to_a_new_user_of_the_same_name(node):
     iam, function, first = node.client(service="iam"), register(node), user(node)
     name = first.arn.split("/")[-1]
-    let_in(node, function, first.arn)
-    assert (gets(node, first.credentials, function), principals(node, function)[1]) == ("ok", {"AWS": first.arn})
+    allow_get_function(node, function, first.arn)
+    assert (get_function_outcome(node, first.credentials, function), principals(node, function)[1]) == ("ok", {"AWS": first.arn})
 
     iam.update_user(UserName=name, NewUserName=name + "x")
     iam.create_user(UserName=name)
     second = iam.create_access_key(UserName=name)["AccessKey"]
-    assert (gets(node, first.credentials, function), gets(node, second, function)) == ("ok", DENIED)
+    assert (get_function_outcome(node, first.credentials, function), get_function_outcome(node, second, function)) == ("ok", DENIED)
     assert principals(node, function)[1] == {"AWS": first.arn + "x"}
 
     unique = iam.get_user(UserName=name + "x")["User"]["UserId"]
     iam.delete_access_key(UserName=name + "x", AccessKeyId=first.credentials["AccessKeyId"])
     iam.delete_user(UserName=name + "x")
-    assert (gets(node, second, function), principals(node, function)[1]) == (DENIED, {"AWS": unique})
-    # The statement of one who is gone is in nobody's way.
-    let_in(node, function, first.arn)
-    assert gets(node, second, function) == "ok"
+    assert (get_function_outcome(node, second, function), principals(node, function)[1]) == (DENIED, {"AWS": unique})
+    # A statement for a deleted user does not prevent adding new permissions.
+    allow_get_function(node, function, first.arn)
+    assert get_function_outcome(node, second, function) == "ok"
 
 
-def test_a_function_lets_in_the_role_and_not_the_next_one_of_that_name(node):
+def test_function_permission_does_not_pass_to_a_new_role_of_the_same_name(node):
     iam, function, who, name = node.client(service="iam"), register(node), user(node), new_name("role")
 
     def new_role() -> tuple[str, dict]:
@@ -191,35 +191,35 @@ def test_a_function_lets_in_the_role_and_not_the_next_one_of_that_name(node):
         return arn, as_somebody(node, who.credentials, "sts").assume_role(RoleArn=arn, RoleSessionName="session")["Credentials"]
 
     arn, session = new_role()
-    let_in(node, function, arn)
-    assert gets(node, session, function) == "ok"
+    allow_get_function(node, function, arn)
+    assert get_function_outcome(node, session, function) == "ok"
     iam.delete_role(RoleName=name)
-    assert gets(node, new_role()[1], function) == DENIED
+    assert get_function_outcome(node, new_role()[1], function) == DENIED
 
 
 @pytest.mark.parametrize("principal", ["arn:aws:iam::123456789012:user/nobody", "arn:aws:iam::999999999999:role/nobody", "AIDAEXAMPLEEXAMPLE222"])
-def test_a_function_takes_no_principal_that_does_not_exist(node, principal):
+def test_add_permission_rejects_a_nonexistent_principal(node, principal):
     with refusal("InvalidParameterValueException", containing=["principal was invalid"]):
-        let_in(node, register(node), principal)
+        allow_get_function(node, register(node), principal)
 
 
-def test_the_policy_of_a_function_of_the_last_release_goes_on_working(make_node):
+def test_function_policy_from_an_older_release_still_works(make_node):
     old = previous("--0.8")
     node = make_node(binary=old).start()
     function, who = register(node), user(node)
-    let_in(node, function, who.arn)
+    allow_get_function(node, function, who.arn)
     before = principals(node, function)
     node.stop()
     node.binary = executable()
     node.start()
-    let_in(node, function, user(node).arn)
-    assert (gets(node, who.credentials, function), principals(node, function)[:2]) == ("ok", before)
+    allow_get_function(node, function, user(node).arn)
+    assert (get_function_outcome(node, who.credentials, function), principals(node, function)[:2]) == ("ok", before)
 
 
-# ---------------------------------------------------------------- the credentials of a function
+# ---------------------------------------------------------------- function credentials
 
 
-def test_the_credentials_of_a_step_end_with_it_on_every_node(tmp_path, name):
+def test_step_credentials_expire_on_every_node_when_the_step_ends(tmp_path, name):
     cluster = Cluster(tmp_path)
     try:
         nodes = cluster.start().nodes
@@ -228,13 +228,13 @@ def test_the_credentials_of_a_step_end_with_it_on_every_node(tmp_path, name):
         sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
         turn = Turn(nodes[0], function)
         clients = [as_somebody(node, turn.invocation["Credentials"]) for node in nodes]
-        # Reads are answered from the cache once the day of the last one is stored.
+        # Wait until LastAccessedDate is stored, because only then are reads served from the cache.
         wait_for(lambda: clients[0].get_secret_value(SecretId=name) and "LastAccessedDate" in sm.describe_secret(SecretId=name), 30, "the access")
         assert {outcome(client.get_secret_value, SecretId=name) for client in clients * 3} == {"ok"}
         turn.work(new_value()).end()
-        assert {outcome(client.get_secret_value, SecretId=name) for client in reversed(clients)} == {ENDED}
+        assert {outcome(client.get_secret_value, SecretId=name) for client in reversed(clients)} == {SESSION_ENDED}
         following = Turn(nodes[1], function)
-        assert {outcome(client.put_secret_value, SecretId=name, SecretString="late") for client in clients} == {ENDED}
+        assert {outcome(client.put_secret_value, SecretId=name, SecretString="late") for client in clients} == {SESSION_ENDED}
         assert {outcome(as_somebody(node, following.invocation["Credentials"]).get_secret_value, SecretId=name) for node in nodes} == {"ok"}
     finally:
         cluster.end()
@@ -260,18 +260,18 @@ def test_sessions_that_a_function_opens_end_with_its_invocation(node, kind):
             sessions.append(as_somebody(node, sessions[-1], "sts").assume_role(RoleArn=other["Arn"], RoleSessionName="chained")["Credentials"])
         assert outcomes() == {("ok", "ok", "ok")}
         turn.end()
-        assert outcomes() == {(ENDED, ENDED, "InvalidClientTokenId")}
+        assert outcomes() == {(SESSION_ENDED, SESSION_ENDED, "InvalidClientTokenId")}
         invoked.result()
 
 
-def test_a_step_makes_no_secret_that_is_called_like_the_arn_of_its_own(node, sm, secret, name):
+def test_step_cannot_create_a_secret_named_like_the_arn_of_its_secret(node, sm, secret, name):
     function = register(node)
     sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
     assert outcome(Turn(node, function).client().create_secret, Name=secret["ARN"].split(":")[-1]) == DENIED
 
 
 @pytest.mark.parametrize("is_denied", [False, True])
-def test_the_mask_of_an_error_confirms_no_guess_at_a_denied_version(node, sm, secret, name, is_denied):
+def test_error_masking_does_not_confirm_a_guess_of_a_denied_version(node, sm, secret, name, is_denied):
     role = make_role(node)
     if is_denied:
         statement = deny(READ, Condition={"StringEquals": {"secretsmanager:VersionStage": "AWSPREVIOUS"}})
@@ -284,11 +284,11 @@ def test_the_mask_of_an_error_confirms_no_guess_at_a_denied_version(node, sm, se
     assert (guess in wait_for_event(node, name, token, "stepFailed")["Detail"]) == is_denied
 
 
-# ---------------------------------------------------------------- the controls of a rotation
+# ---------------------------------------------------------------- rotation control operations
 
 
 @pytest.mark.parametrize(("action", "denied"), [("TestRotation", "RotateSecret"), ("AbandonRotation", "CancelRotateSecret")])
-def test_explain_knows_the_deny_that_stops_a_control_of_a_rotation(node, secret, name, action, denied):
-    assert explain(node, with_policy(node, allow("conclave:*")), f"conclave:{action}", secret["ARN"])["decision"] == "allowed"
-    answer = explain(node, with_policy(node, allow("conclave:*"), deny(f"secretsmanager:{denied}")), f"conclave:{action}", secret["ARN"])
+def test_explain_reports_the_deny_that_blocks_a_rotation_control(node, secret, name, action, denied):
+    assert explain(node, user_with_policy(node, allow("conclave:*")), f"conclave:{action}", secret["ARN"])["decision"] == "allowed"
+    answer = explain(node, user_with_policy(node, allow("conclave:*"), deny(f"secretsmanager:{denied}")), f"conclave:{action}", secret["ARN"])
     assert (answer["decision"], answer["action"]) == ("explicit_deny", f"conclave:{action}") and denied in answer["reason"]

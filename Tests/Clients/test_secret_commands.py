@@ -22,15 +22,15 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("everyday", "secretsmanager")
 
-TIME = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ"
+TIME_PATTERN = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ"
 
 
-class Commands:
+class SecretCLI:
     def __init__(self, environment):
         self.environment = environment
 
     def but(self, **variables):
-        return Commands(self.environment | variables)
+        return SecretCLI(self.environment | variables)
 
     def of(self, somebody):
         return self.but(AWS_ACCESS_KEY_ID=somebody.credentials["AccessKeyId"], AWS_SECRET_ACCESS_KEY=somebody.credentials["SecretAccessKey"])
@@ -55,15 +55,15 @@ class Commands:
 
     @contextmanager
     def on_terminal(self, *words):
-        session = Session(self.environment, words)
+        session = TerminalSession(self.environment, words)
         try:
             yield session
         finally:
             session.close()
 
 
-class Session:
-    """A command on a terminal."""
+class TerminalSession:
+    """A `conclave secret` command that runs on a pseudo-terminal."""
 
     def __init__(self, environment, words):
         self.keyboard, self.device = pty.openpty()
@@ -94,10 +94,10 @@ class Session:
 
 @pytest.fixture
 def cli(node):
-    return Commands(node.client_environment())
+    return SecretCLI(node.client_environment())
 
 
-def current(sm, name):
+def current_value(sm, name):
     return sm.get_secret_value(SecretId=name)["SecretString"]
 
 
@@ -108,10 +108,10 @@ def labels(sm, name):
 # -- get and set
 
 
-def test_set_creates_and_updates_and_get_gives_the_same_bytes(cli, sm, name, tmp_path):
+def test_set_creates_and_updates_and_get_returns_the_same_bytes(cli, sm, name, tmp_path):
     text = new_value("\n\x1b[2J\0é\r\n").encode()
     made = cli.json("set", name, typed=text)
-    assert made["created"] and current(sm, name).encode() == text == cli("get", name)
+    assert made["created"] and current_value(sm, name).encode() == text == cli("get", name)
 
     binary = bytes(range(256)) * 256
     (tmp_path / "value").write_bytes(binary)
@@ -126,13 +126,13 @@ def test_set_creates_and_updates_and_get_gives_the_same_bytes(cli, sm, name, tmp
     assert sm.get_secret_value(SecretId=name)["SecretBinary"] == b"text"
 
 
-def test_a_member(cli, sm, name, value):
+def test_json_member_can_be_read_but_not_set(cli, sm, name, value):
     sm.create_secret(Name=name, SecretString=json.dumps({"password": value + '"\\', "port": 5432}))
     assert cli("get", f"{name}#password").decode() == value + '"\\'
     assert cli("get", f"{name}#port") == b"5432"
     assert "no member 'user'" in cli.refusal("get", f"{name}#user")
-    said = cli.refusal("set", f"{name}#port", typed=b"1", status=64)
-    assert "secret edit" in said and "\nUsage: conclave secret set " in said and "See 'conclave secret set --help'" in said
+    error = cli.refusal("set", f"{name}#port", typed=b"1", status=64)
+    assert "secret edit" in error and "\nUsage: conclave secret set " in error and "See 'conclave secret set --help'" in error
     assert "See 'conclave secret --help'" in cli.refusal("gte", name, status=64)
     sm.put_secret_value(SecretId=name, SecretString=value)
     assert "not JSON" in cli.refusal("get", f"{name}#password")
@@ -140,20 +140,20 @@ def test_a_member(cli, sm, name, value):
 
 def test_a_generated_value_is_not_printed(cli, sm, name):
     printed = cli("set", name, "--generate").decode()
-    assert re.fullmatch("[A-Za-z0-9]{32}", current(sm, name)) and current(sm, name) not in printed
+    assert re.fullmatch("[A-Za-z0-9]{32}", current_value(sm, name)) and current_value(sm, name) not in printed
     cli("set", name, "--generate", "--length", 100)
-    assert len(current(sm, name)) == 100
+    assert len(current_value(sm, name)) == 100
 
 
 def test_a_line_break_from_echo_is_stored_with_a_warning(cli, sm, name, value, tmp_path):
     assert b"line break" in cli.attempt("set", name, typed=value.encode() + b"\n").stderr
-    assert current(sm, name) == value + "\n"
+    assert current_value(sm, name) == value + "\n"
     (tmp_path / "value").write_bytes(value.encode() + b"\r\n")
-    said = cli.attempt("set", name, "--file", tmp_path / "value").stderr.decode()
-    assert said == f"The file '{tmp_path}/value' ends with a line break, which is stored too.\n" and current(sm, name) == value + "\r\n"
+    warning = cli.attempt("set", name, "--file", tmp_path / "value").stderr.decode()
+    assert warning == f"The file '{tmp_path}/value' ends with a line break, which is stored too.\n" and current_value(sm, name) == value + "\r\n"
 
 
-def test_what_set_refuses_creates_nothing(cli, sm, name, value, tmp_path):
+def test_rejected_set_creates_nothing(cli, sm, name, value, tmp_path):
     for argument in (value, f"--value={value}"):
         assert "never an argument" in cli.refusal("set", name, argument, status=64)
     assert "empty" in cli.refusal("set", name)
@@ -164,38 +164,38 @@ def test_what_set_refuses_creates_nothing(cli, sm, name, value, tmp_path):
     assert "ResourceNotFoundException" in cli.refusal("get", name)
 
 
-def test_set_needs_only_the_right_for_what_it_does(node, cli, sm, name):
+def test_set_needs_only_the_create_or_put_permission(node, cli, sm, name):
     creator, writer = (cli.of(user(node, f"secretsmanager:{action}")) for action in ("CreateSecret", "PutSecretValue"))
     assert "secretsmanager:CreateSecret" in writer.refusal("set", name, typed=b"0")
     creator("set", name, typed=b"1")
     assert "secretsmanager:PutSecretValue" in creator.refusal("set", name, typed=b"2")
     writer("set", name, typed=b"3")
-    assert current(sm, name) == "3"
+    assert current_value(sm, name) == "3"
 
 
-def test_the_prompt_hides_the_value_and_takes_a_long_line(cli, sm, name):
+def test_prompt_hides_the_value_and_accepts_a_long_line(cli, sm, name):
     value = new_value("x" * 5000)
     with cli.on_terminal("set", name) as session:
         session.answer(b"(hidden)", b"slip\x15" + value.encode() + "é\x7f\r".encode())
         assert session.end() == 0 and MARKER.encode() not in session.screen()
-    assert current(sm, name) == value
+    assert current_value(sm, name) == value
 
 
 @pytest.mark.parametrize("keys, reason", [(b"half\x03", b"cancelled"), (b"one\rtwo\r", b"one line"), (b"a\x1b[Db\r", b"arrow")])
-def test_what_the_prompt_refuses(cli, sm, secret, value, keys, reason):
+def test_prompt_rejects_cancellation_multiple_lines_and_arrow_keys(cli, sm, secret, value, keys, reason):
     with cli.on_terminal("set", secret["Name"]) as session:
         session.answer(b"(hidden)", keys)
         assert session.end() == 1 and reason in session.screen()
-    assert current(sm, secret["Name"]) == value
+    assert current_value(sm, secret["Name"]) == value
 
 
-def test_an_assignment_does_not_become_a_name(cli, name, value):
+def test_name_equals_value_argument_is_rejected(cli, name, value):
     with cli.on_terminal("set", f"{name}={value}") as session:
         session.answer(b"never an argument", b"")
         assert session.end() == 64 and MARKER.encode() not in session.screen()
 
 
-def test_a_value_cannot_steer_a_terminal(cli, sm, name):
+def test_get_escapes_control_characters_on_a_terminal(cli, sm, name):
     sm.create_secret(Name=name, SecretString="a\x1b[2J")
     with cli.on_terminal("get", name) as session:
         assert session.end() == 0
@@ -206,12 +206,12 @@ def test_a_mistyped_name_gets_a_suggestion(cli, secret):
     assert f"Did you mean '{secret['Name']}'?" in cli.refusal("get", secret["Name"][:-1])
 
 
-def test_the_next_node_is_asked(node, cli, secret, value):
+def test_fails_over_to_the_next_endpoint(node, cli, secret, value):
     down = f"https://127.0.0.1:{free_ports(1)[0]}"
     both = f"{down},{node.endpoint}"
     assert cli("get", secret["Name"], "--endpoint-url", both).decode() == value
     assert cli.but(AWS_ENDPOINT_URL=down, CONCLAVE_ENDPOINTS=both)("get", secret["Name"]).decode() == value
-    # Neither another cluster's list nor one beside the flag counts.
+    # CONCLAVE_ENDPOINTS is ignored if it does not include AWS_ENDPOINT_URL, or if --endpoint-url is given.
     assert f"no answer from {down}" in cli.but(AWS_ENDPOINT_URL=down, CONCLAVE_ENDPOINTS=node.endpoint).refusal("get", secret["Name"])
     assert f"no answer from {down}" in cli.but(CONCLAVE_ENDPOINTS=both).refusal("get", secret["Name"], "--endpoint-url", down)
 
@@ -219,47 +219,47 @@ def test_the_next_node_is_asked(node, cli, secret, value):
 # -- edit
 
 
-def editing(cli, tmp_path, script):
-    """With an editor that notes its file in `tmp_path/file`."""
+def with_editor(cli, tmp_path, script):
+    """Returns a CLI whose editor runs `script`, after writing the path of the edited file to `tmp_path/file`."""
     (tmp_path / "editor").write_text(f'echo "$1" > {tmp_path}/file\n{script}\n')
-    # A directory on a disk must be passed over.
+    # XDG_RUNTIME_DIR points to a directory on disk, which the command must skip in favor of one in memory.
     return cli.but(EDITOR=f"sh {tmp_path}/editor", XDG_RUNTIME_DIR=str(tmp_path))
 
 
-def is_removed(tmp_path):
+def is_edit_directory_removed(tmp_path):
     return not Path((tmp_path / "file").read_text().strip()).parent.exists()
 
 
 def test_edit_uses_a_private_file_in_memory(cli, sm, name, tmp_path):
     sm.create_secret(Name=name, SecretString='{"user": "old"}')
     script = f'echo $(stat -f -c %T "$1") $(stat -c %a "$1" "${{1%/*}}") > {tmp_path}/facts; sed -i s/old/new/ "$1"; echo >> "$1"'
-    outcome = editing(cli, tmp_path, script).json("edit", name)
-    assert (tmp_path / "facts").read_text() == "tmpfs 600 700\n" and is_removed(tmp_path)
+    outcome = with_editor(cli, tmp_path, script).json("edit", name)
+    assert (tmp_path / "facts").read_text() == "tmpfs 600 700\n" and is_edit_directory_removed(tmp_path)
     stored = sm.get_secret_value(SecretId=name)
     assert (stored["SecretString"], stored["VersionId"]) == ('{"user": "new"}', outcome["version_id"])
-    assert not editing(cli, tmp_path, 'echo >> "$1"').json("edit", name)["changed"]
+    assert not with_editor(cli, tmp_path, 'echo >> "$1"').json("edit", name)["changed"]
     assert labels(sm, name) == [["AWSPREVIOUS"], ["AWSCURRENT"]]
 
 
 @pytest.mark.parametrize("script, reason", [
     ('echo {} > "$1"; exit 3', "status 3"), (': > "$1"', "empty"), ('echo , >> "$1"', "no longer JSON"), (r'printf "\377" > "$1"', "not UTF-8"),
 ])
-def test_what_edit_does_not_store(cli, sm, name, value, tmp_path, script, reason):
+def test_failed_or_invalid_edit_is_not_stored(cli, sm, name, value, tmp_path, script, reason):
     sm.create_secret(Name=name, SecretString=json.dumps({"password": value}))
-    assert reason in editing(cli, tmp_path, script).refusal("edit", name)
-    assert labels(sm, name) == [["AWSCURRENT"]] and is_removed(tmp_path)
+    assert reason in with_editor(cli, tmp_path, script).refusal("edit", name)
+    assert labels(sm, name) == [["AWSCURRENT"]] and is_edit_directory_removed(tmp_path)
 
 
-def test_edit_keeps_a_change_made_meanwhile(cli, sm, secret, tmp_path):
+def test_edit_does_not_overwrite_a_concurrent_change(cli, sm, secret, tmp_path):
     script = f'printf theirs | "{executable()}" secret set {secret["Name"]} >/dev/null; echo mine > "$1"'
-    assert "changed while you edited" in editing(cli, tmp_path, script).refusal("edit", secret["Name"])
-    assert current(sm, secret["Name"]) == "theirs" and len(labels(sm, secret["Name"])) == 2
+    assert "changed while you edited" in with_editor(cli, tmp_path, script).refusal("edit", secret["Name"])
+    assert current_value(sm, secret["Name"]) == "theirs" and len(labels(sm, secret["Name"])) == 2
 
 
-def test_of_simultaneous_edits_one_wins(cli, sm, secret, tmp_path):
+def test_only_one_of_several_concurrent_edits_wins(cli, sm, secret, tmp_path):
     os.mkfifo(tmp_path / "gate")
-    # Each editor opens the gate, says so, and ends when the test closes it.
-    commands = editing(cli, tmp_path, f'exec < {tmp_path}/gate; echo $MINE > "$1"; touch {tmp_path}/ready.$MINE; cat')
+    # Each editor opens the FIFO, signals that it is ready, and exits when the test closes the FIFO.
+    commands = with_editor(cli, tmp_path, f'exec < {tmp_path}/gate; echo $MINE > "$1"; touch {tmp_path}/ready.$MINE; cat')
     with open(os.open(tmp_path / "gate", os.O_RDWR)):
         words = [executable(), "secret", "edit", secret["Name"]]
         streams = {"stdin": subprocess.DEVNULL, "stderr": subprocess.PIPE}
@@ -267,25 +267,25 @@ def test_of_simultaneous_edits_one_wins(cli, sm, secret, tmp_path):
         wait_for(lambda: len(list(tmp_path.glob("ready.*"))) == len(edits), 30, "the editors")
     errors = [edit.communicate(timeout=60)[1] for edit in edits]
     [winner] = [n for n, edit in enumerate(edits) if edit.returncode == 0]
-    assert current(sm, secret["Name"]) == str(winner) and sum(b"changed while you edited" in error for error in errors) == 3
+    assert current_value(sm, secret["Name"]) == str(winner) and sum(b"changed while you edited" in error for error in errors) == 3
     assert sorted(sum(labels(sm, secret["Name"]), [])) == ["AWSCURRENT", "AWSPREVIOUS"]
 
 
 def test_edit_without_the_right_to_move_labels_leaves_no_draft(node, cli, sm, secret, tmp_path):
     writer = cli.of(user(node, "secretsmanager:GetSecretValue", "secretsmanager:PutSecretValue"))
-    assert "UpdateSecretVersionStage" in editing(writer, tmp_path, 'echo mine > "$1"').refusal("edit", secret["Name"])
+    assert "UpdateSecretVersionStage" in with_editor(writer, tmp_path, 'echo mine > "$1"').refusal("edit", secret["Name"])
     assert labels(sm, secret["Name"]) == [["AWSCURRENT"]]
 
 
 def test_broken_json_can_be_edited_again(cli, sm, name, tmp_path):
     sm.create_secret(Name=name, SecretString='{"a": 1}')
-    with editing(cli, tmp_path, 'sed -i "s/x/2/; s/1/x/" "$1"').on_terminal("edit", name) as session:
+    with with_editor(cli, tmp_path, 'sed -i "s/x/2/; s/1/x/" "$1"').on_terminal("edit", name) as session:
         session.answer(b"Edit it again?", b"\n")
         assert session.end() == 0
-    assert current(sm, name) == '{"a": 2}'
+    assert current_value(sm, name) == '{"a": 2}'
 
 
-def test_vim_keeps_no_copies_also_under_another_name(cli, secret, tmp_path):
+def test_vim_swap_and_undo_files_are_disabled_even_through_a_symlink(cli, secret, tmp_path):
     (tmp_path / "vim.basic").write_text(f'#!/bin/sh\necho "$@" > {tmp_path}/options\n')
     (tmp_path / "vim.basic").chmod(0o700)
     (tmp_path / "vi").symlink_to("vim.basic")
@@ -295,54 +295,54 @@ def test_vim_keeps_no_copies_also_under_another_name(cli, secret, tmp_path):
 
 def test_terminating_edit_ends_the_editor_and_removes_the_file(cli, secret, tmp_path):
     script = f'trap "exit 7" TERM; touch {tmp_path}/ready; while [ -e "$1" ]; do sleep 0.05; done'
-    with editing(cli, tmp_path, script).on_terminal("edit", secret["Name"]) as session:
+    with with_editor(cli, tmp_path, script).on_terminal("edit", secret["Name"]) as session:
         wait_for((tmp_path / "ready").exists, 30, "the editor")
         session.process.terminate()
         session.answer(b"ended with status 7", b"")
-        assert session.end() == 1 and is_removed(tmp_path)
+        assert session.end() == 1 and is_edit_directory_removed(tmp_path)
 
 
 # -- list, history, rollback, delete, restore
 
 
-def test_list_finds_any_part_and_draws_folders(node, cli, sm):
+def test_list_matches_substrings_and_prints_a_tree(node, cli, sm):
     top = new_name("list")
     for name in ("api", "pay", "pay/Stripe-key", "pay/eu/db", "zoo/stripe"):
         sm.create_secret(Name=f"{top}/{name}", Description="a\nb")
     found = cli.json("list", "sTRIPE", "--prefix", top)["secrets"]
-    assert [entry["name"] for entry in found] == [f"{top}/pay/Stripe-key", f"{top}/zoo/stripe"] and re.fullmatch(TIME, found[0]["last_changed"])
-    assert re.fullmatch(rf"NAME +CHANGED +DESCRIPTION\n{top}/api +{TIME} +a\\u000ab\n", cli("list", f"{top}/api").decode())
+    assert [entry["name"] for entry in found] == [f"{top}/pay/Stripe-key", f"{top}/zoo/stripe"] and re.fullmatch(TIME_PATTERN, found[0]["last_changed"])
+    assert re.fullmatch(rf"NAME +CHANGED +DESCRIPTION\n{top}/api +{TIME_PATTERN} +a\\u000ab\n", cli("list", f"{top}/api").decode())
     assert cli("list", top, "--tree").decode().splitlines() == [
         f"{top}/", "├── api", "├── pay", "├── pay/", "│   ├── Stripe-key", "│   └── eu/", "│       └── db", "└── zoo/", "    └── stripe"]
     assert cli.of(user(node)).json("list", top) == {"secrets": []}
 
 
-def test_history_names_the_authors_and_rollback_goes_back(node, cli, sm, secret, value):
+def test_history_shows_authors_and_rollback_restores_a_version(node, cli, sm, secret, value):
     name, writer = secret["Name"], user(node, "secretsmanager:PutSecretValue")
     assert "no version 'AWSPREVIOUS'" in cli.refusal("rollback", name)
     ids = [secret["VersionId"]] + [writer.sm.put_secret_value(SecretId=name, SecretString=f"v{n}")["VersionId"] for n in (1, 2)]
     versions = cli.json("history", name)["versions"]
     assert [version["version_id"] for version in versions] == ids[::-1]
     assert (versions[0]["created_by"], versions[-1]["created_by"]) == (writer.arn, f"arn:aws:iam::{node.account}:root")
-    assert re.fullmatch(rf"{ids[-1]} +{TIME} +AWSCURRENT +{writer.arn}", cli("history", name).decode().splitlines()[1])
+    assert re.fullmatch(rf"{ids[-1]} +{TIME_PATTERN} +AWSCURRENT +{writer.arn}", cli("history", name).decode().splitlines()[1])
 
     for expected in ("v1", "v2"):
         cli("rollback", name)
-        assert current(sm, name) == expected
-    assert cli.json("rollback", name, "--to", ids[0])["changed"] and current(sm, name) == value
+        assert current_value(sm, name) == expected
+    assert cli.json("rollback", name, "--to", ids[0])["changed"] and current_value(sm, name) == value
     assert "ResourceNotFoundException" in cli.refusal("rollback", name, "--to", "0" * 32)
 
 
-def test_delete_and_restore(cli, sm, secret, value):
+def test_deleted_secret_can_be_restored_unless_forced(cli, sm, secret, value):
     name = secret["Name"]
-    assert re.fullmatch(TIME, cli.json("delete", name, "--recovery-days", 7)["deletion_date"])
-    for said in (cli.refusal("get", name), cli.refusal("set", name, typed=b"x")):
-        assert "marked for deletion" in said and f"'conclave secret restore {name}' brings it back" in said
+    assert re.fullmatch(TIME_PATTERN, cli.json("delete", name, "--recovery-days", 7)["deletion_date"])
+    for error in (cli.refusal("get", name), cli.refusal("set", name, typed=b"x")):
+        assert "marked for deletion" in error and f"'conclave secret restore {name}' brings it back" in error
     assert cli.json("list", name)["secrets"] == [] and name in cli("list", name, "--deleted").decode()
     for _ in ("deleted", "live"):
         assert cli("restore", name).decode() == f"{name} is available, and not scheduled for deletion.\n"
     assert cli.attempt("delete", name, "--force").returncode == 1
-    assert current(sm, name) == value
+    assert current_value(sm, name) == value
     assert "ResourceNotFoundException" in cli.refusal("delete", name + "x", "--force", "--accept-data-loss")
     with cli.on_terminal("delete", name, "--force") as session:
         session.answer(b"type", name.encode() + b"\n")
@@ -350,7 +350,7 @@ def test_delete_and_restore(cli, sm, secret, value):
     assert "ResourceNotFoundException" in cli.refusal("restore", name)
 
 
-def test_the_commands_of_the_page_work(own_node, tmp_path):
+def test_documented_commands_work(own_node, tmp_path):
     (tmp_path / "db.json").write_text('{"password": "s3cret"}')
     settings = {name: text for name, text in own_node.client_environment().items() if name.startswith("AWS_")}
     [block] = blocks("docs/use/secrets.md", "Secrets on the command line")

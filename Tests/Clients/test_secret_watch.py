@@ -1,4 +1,4 @@
-"""`conclave secret watch`: its lines, its command, its cursor file, and what it does when the cluster goes away."""
+"""`conclave secret watch`: its output, --exec, the cursor file, and its behaviour during a cluster outage."""
 from __future__ import annotations
 
 import json
@@ -24,8 +24,8 @@ pytestmark = pytest.mark.about("everyday")
 SECONDS = 30
 
 
-class Watch:
-    """A running command, with its output in files."""
+class WatchProcess:
+    """A running command whose standard output and log are written to files."""
 
     def __init__(self, folder: Path, environment: dict, *arguments: object) -> None:
         folder.mkdir()
@@ -34,12 +34,12 @@ class Watch:
             self.process = subprocess.Popen(
                 [executable(), *map(str, arguments)], env=environment, stdin=subprocess.DEVNULL, stdout=output, stderr=log)
 
-    def logs(self, text: str, count: int = 1) -> None:
-        def is_there() -> bool:
+    def wait_for_log_text(self, text: str, count: int = 1) -> None:
+        def is_logged() -> bool:
             assert self.process.poll() is None, self.log.read_text()
             return self.log.read_text().count(text) >= count
 
-        wait_for(is_there, SECONDS, f"'{text}' in the log")
+        wait_for(is_logged, SECONDS, f"'{text}' in the log")
 
     def lines(self, count: int) -> list[str]:
         wait_for(lambda: self.output.read_text().count("\n") >= count, SECONDS, f"{count} lines")
@@ -54,13 +54,13 @@ class Watch:
 
 
 @pytest.fixture
-def watch(tmp_path: Path) -> Iterator[Callable[..., Watch]]:
-    """Starts the command, and returns once it watches."""
-    started: list[Watch] = []
+def watch(tmp_path: Path) -> Iterator[Callable[..., WatchProcess]]:
+    """Returns a function that starts the command and waits until it is watching."""
+    started: list[WatchProcess] = []
 
-    def start(node: Node, *arguments: object, command: str = "secret watch", ready: str = "watching for changes", **variables: str) -> Watch:
-        started.append(Watch(tmp_path / f"watch-{len(started)}", {**node.client_environment(), **variables}, *command.split(), *arguments))
-        started[-1].logs(ready)
+    def start(node: Node, *arguments: object, command: str = "secret watch", ready: str = "watching for changes", **variables: str) -> WatchProcess:
+        started.append(WatchProcess(tmp_path / f"watch-{len(started)}", {**node.client_environment(), **variables}, *command.split(), *arguments))
+        started[-1].wait_for_log_text(ready)
         return started[-1]
 
     yield start
@@ -75,13 +75,13 @@ def put(node: Node, name: str, **more: object) -> str:
     return node.client().put_secret_value(SecretId=name, SecretString=new_value(), **more)["VersionId"]
 
 
-def refusal(node: Node, *arguments: object, **variables: str) -> str:
+def watch_error(node: Node, *arguments: object, **variables: str) -> str:
     done = conclave("secret", "watch", *arguments, **{**node.client_environment(), **variables})
     assert done.returncode != 0 and not done.stdout, done
     return done.stderr
 
 
-def test_each_change_is_a_line_without_the_value(node, sm, secret, name, watch):
+def test_each_change_prints_one_line_without_the_value(node, sm, secret, name, watch):
     folder = new_name() + "/"
     running = watch(node, name, "--prefix", folder)
     sm.create_secret(Name=new_name(), SecretString=new_value())
@@ -102,12 +102,12 @@ def test_each_change_is_a_line_without_the_value(node, sm, secret, name, watch):
 
 def test_a_secret_that_does_not_exist_yet_gets_a_warning_and_is_watched(node, sm, name, watch):
     running = watch(node, name, "--format", "text")
-    running.logs("there is no such secret yet")
+    running.wait_for_log_text("there is no such secret yet")
     version = sm.create_secret(Name=name, SecretString=new_value())["VersionId"]
     assert running.lines(1)[0].split()[1:] == ["changed", name, version]
 
 
-def test_a_command_gets_the_change_can_read_the_secret_and_is_retried(node, sm, secret, name, watch, tmp_path):
+def test_exec_command_gets_the_event_can_read_the_secret_and_is_retried(node, sm, secret, name, watch, tmp_path):
     command = f"""
         cd {shlex.quote(str(tmp_path))}
         test -e failed || {{ touch failed; exit 7; }}
@@ -120,10 +120,10 @@ def test_a_command_gets_the_change_can_read_the_secret_and_is_retried(node, sm, 
     version = sm.put_secret_value(SecretId=name, SecretString=value)["VersionId"]
     event, length, variables = running.lines(3)
     assert (json.loads(event)["version_id"], int(length), variables) == (version, len(value), f"changed {secret['ARN']} {version}")
-    running.logs("it ended with status 7")
+    running.wait_for_log_text("it ended with status 7")
 
 
-def test_the_manuals_command_deploys_new_values_only(node, sm, secret, name, watch, tmp_path):
+def test_documented_exec_command_deploys_only_new_values(node, sm, secret, name, watch, tmp_path):
     [example] = [block for block in blocks("docs/use/changes.md", "Run a command") if "deployed-version" in block]
     (tmp_path / "deploy-certificate").symlink_to("/bin/echo")
     running = watch(node, name, "--exec", f"cd {shlex.quote(str(tmp_path))}; ({shlex.split(example)[-1]}) && echo done")
@@ -135,7 +135,7 @@ def test_the_manuals_command_deploys_new_values_only(node, sm, secret, name, wat
     assert running.lines(5) == ["prod/tls", "done", "done", "prod/tls", "done"]
 
 
-def test_a_cursor_file_brings_what_changed_meanwhile_and_what_the_command_did_not_finish(node, secret, name, watch, tmp_path):
+def test_cursor_file_replays_missed_and_unfinished_changes(node, secret, name, watch, tmp_path):
     cursor = tmp_path / "cursor"
     interrupted = watch(node, name, "--cursor-file", cursor, "--exec", "echo $$; exec sleep 600")
     version = put(node, name)
@@ -151,7 +151,7 @@ def test_a_cursor_file_brings_what_changed_meanwhile_and_what_the_command_did_no
     assert [event["version_id"] for event in watch(node, name, "--cursor-file", cursor).events(1)] == [version]
 
 
-def test_another_cluster_says_read_again_and_a_restart_loses_nothing(node, name, make_node, watch, tmp_path):
+def test_foreign_cursor_yields_read_again_and_a_node_restart_loses_nothing(node, name, make_node, watch, tmp_path):
     watch(node, name, "--cursor-file", tmp_path / "cursor").stop()
     other = make_node().start()
     other.client().create_secret(Name=name, SecretString=new_value())
@@ -161,7 +161,7 @@ def test_another_cluster_says_read_again_and_a_restart_loses_nothing(node, name,
         running = watch(other, name, "--cursor-file", tmp_path / "cursor", "--endpoint-url", endpoints)
         assert running.events(1) == [{"event": "read-again"}]
         other.kill()
-        running.logs("cannot watch for changes")
+        running.wait_for_log_text("cannot watch for changes")
         running.process.send_signal(signal.SIGSTOP)
         other.start(same_port=True)
         version = put(other, name)
@@ -169,12 +169,12 @@ def test_another_cluster_says_read_again_and_a_restart_loses_nothing(node, name,
         assert running.events(2)[1]["version_id"] == version
 
 
-def test_a_deleted_key_ends_the_command(node, secret, name, watch, tmp_path):
+def test_watch_exits_when_its_access_key_is_deleted(node, secret, name, watch, tmp_path):
     iam, user = node.client(service="iam"), new_name("watcher-")
     iam.create_user(UserName=user)
     iam.put_user_policy(UserName=user, PolicyName="read", PolicyDocument=document("secretsmanager:GetSecretValue", Resource=secret["ARN"]))
     key = iam.create_access_key(UserName=user)["AccessKey"]
-    # A call that waits already is refused only when its time is up.
+    # A pending long poll is refused only when it times out, so hold the command until the key is deleted.
     hold = f"cat; until test -e {shlex.quote(str(tmp_path / 'deleted'))}; do sleep 0.05; done"
     running = watch(node, name, "--exec", hold, AWS_ACCESS_KEY_ID=key["AccessKeyId"], AWS_SECRET_ACCESS_KEY=key["SecretAccessKey"])
     put(node, name)
@@ -189,31 +189,31 @@ def test_a_deleted_key_ends_the_command(node, secret, name, watch, tmp_path):
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [((), "name a secret, or give --prefix"), (("prod/*",), "is a pattern"), (("db#key",), "names a member"), (("db", "--exec", " "), "is empty")])
-def test_arguments_that_cannot_work_are_refused(node, arguments, said):
-    assert said in refusal(node, *arguments)
+def test_invalid_arguments_are_rejected(node, arguments, said):
+    assert said in watch_error(node, *arguments)
 
 
 @pytest.mark.parametrize(("content", "said"), [("two words\n", "holds no cursor"), ("word\n", "is damaged, remove it")])
 def test_a_file_without_a_cursor_is_not_replaced(node, tmp_path, content, said):
     (tmp_path / "notes").write_text(content)
-    assert said in refusal(node, "db", "--cursor-file", tmp_path / "notes")
+    assert said in watch_error(node, "db", "--cursor-file", tmp_path / "notes")
     assert (tmp_path / "notes").read_text() == content
 
 
-def test_a_cursor_file_that_cannot_be_written_fails_at_the_start(node, tmp_path):
-    assert "is not a regular file" in refusal(node, "db", "--cursor-file", tmp_path)
-    assert "No such file or directory" in refusal(node, "db", "--cursor-file", tmp_path / "missing" / "cursor")
+def test_unwritable_cursor_file_fails_at_startup(node, tmp_path):
+    assert "is not a regular file" in watch_error(node, "db", "--cursor-file", tmp_path)
+    assert "No such file or directory" in watch_error(node, "db", "--cursor-file", tmp_path / "missing" / "cursor")
 
 
-def test_a_cluster_that_is_down_at_the_start_is_an_error(node):
+def test_unreachable_cluster_fails_at_startup(node):
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
-        assert "Connection refused" in refusal(node, "db", AWS_ENDPOINT_URL=f"https://127.0.0.1:{closed.getsockname()[1]}")
+        assert "Connection refused" in watch_error(node, "db", AWS_ENDPOINT_URL=f"https://127.0.0.1:{closed.getsockname()[1]}")
 
 
-def test_clients_poll_the_last_release_and_watch_after_its_upgrade(make_node, watch):
+def test_clients_poll_an_older_release_and_watch_after_its_upgrade(make_node, watch):
     old = make_node(binary=previous("--0.8")).start()
-    assert "upgrade all its nodes to release 0.9.0" in refusal(old, "db")
+    assert "upgrade all its nodes to release 0.9.0" in watch_error(old, "db")
     old.client().create_secret(Name="db", SecretString="one")
     program = ("--restart", "--refresh-seconds", 1, "--format", "json", "--env", "A=db", "--", "sh", "-c", 'echo "$A"; exec sleep 600')
     running = watch(old, *program, command="run", ready="polling until then")
@@ -223,6 +223,6 @@ def test_clients_poll_the_last_release_and_watch_after_its_upgrade(make_node, wa
     old.stop()
     old.binary = executable()
     old.start(same_port=True)
-    running.logs("watching for changes")
+    running.wait_for_log_text("watching for changes")
     old.client().put_secret_value(SecretId="db", SecretString="three")
     assert running.lines(3) == ["one", "two", "three"]

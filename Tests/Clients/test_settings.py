@@ -1,4 +1,5 @@
-"""Settings, files and messages as operators meet them: what is given counts, and what is wrong is named."""
+"""Settings, files and error messages from an operator's view: valid settings take effect, and errors name their cause.
+"""
 from __future__ import annotations
 
 import json
@@ -28,24 +29,24 @@ def log_lines(node: Node, message: str) -> list:
     return [line for line in lines if line["message"] == message]
 
 
-WARNING = "environment variables that are no settings are ignored"
+WARNING = "environment variables that are not settings are ignored"
 
 
-# ---------------------------------------------------------------- variables and the file
+# ---------------------------------------------------------------- environment variables and the configuration file
 
 
-def test_the_file_of_the_package_explains_every_setting(own_node, tmp_path):
+def test_packaged_config_file_lists_every_setting(own_node, tmp_path):
     lines = re.findall(r"^#?([a-z0-9-]+): (.+)$", (REPOSITORY / "Deploy" / "conclave.yaml").read_text(), flags=re.M)
     offered = re.findall(r"^  --([a-z0-9-]+)(?:, --[a-z-]+)? <", conclave("serve", "--help").stdout, flags=re.M)
     assert sorted(name for name, _ in lines) == sorted(set(offered) - {"config"})
-    # What it shows can be taken as it is, but for the files.
+    # The example values are valid as they are, except for file paths.
     file = tmp_path / "conclave.yaml"
     file.write_text("\n".join(f"{name}: {value}" for name, value in lines if "/" not in value))
     done = conclave("check", "--config", file, "--data-dir", own_node.data)
     assert done.returncode == 0, done.stderr
 
 
-def test_the_file_that_a_variable_names_is_read(make_node, tmp_path):
+def test_config_file_is_read_from_conclave_config(make_node, tmp_path):
     file = tmp_path / "conclave.yaml"
     lines = ["# für die erste Umgebung", "ops-listen: 127.0.0.1:0", "tls-names: [a.example, b.example]", "peer-advertise: ~", ""]
     file.write_bytes("\r\n".join(lines).encode("utf-16"))
@@ -55,14 +56,14 @@ def test_the_file_that_a_variable_names_is_read(make_node, tmp_path):
         assert {"a.example", "b.example"} <= {value for _, value in connection.socket.getpeercert()["subjectAltName"]}
 
 
-def test_variables_that_nothing_reads_are_named_and_empty_ones_are_unset(make_node):
+def test_unknown_variables_are_logged_and_empty_ones_count_as_unset(make_node):
     names = ("OPS_LISTEN", "API_ADVERTISE", "TLS_KEY_FILE", "TLS_CERTIFICATE_FILE", "JOIN", "CONFIG", "SEAL_KEY_FILE")
     empty = {f"CONCLAVE_{name}": "" for name in names}
     node = make_node().start(environment={**empty, "CONCLAVE_LISTN": "0.0.0.0:1", "CONCLAVE_DATADIR": "/d"})
     assert [line["variables"] for line in log_lines(node, WARNING)] == [["CONCLAVE_DATADIR", "CONCLAVE_LISTN"]]
 
 
-def test_variables_of_our_own_scripts_are_no_slips(make_node):
+def test_variables_of_project_scripts_cause_no_warning(make_node):
     scripts = [REPOSITORY / "Tests" / "run", *(path for path in (REPOSITORY / "Cluster").rglob("*") if path.is_file() and path.suffix != ".pyc")]
     names = {name for script in scripts for name in re.findall(r"CONCLAVE_[A-Z_]+", script.read_text())}
     assert "CONCLAVE_STATE_DIR" in names
@@ -70,12 +71,12 @@ def test_variables_of_our_own_scripts_are_no_slips(make_node):
     assert log_lines(node, WARNING) == []
 
 
-def test_commands_read_the_variables_of_the_node(own_node):
+def test_commands_read_the_data_directory_from_the_environment(own_node):
     wait_for(lambda: conclave("cluster", "status", CONCLAVE_DATA_DIR=str(own_node.data)).returncode == 0, 20, "a healthy node")
     assert "no data directory" in refusal(conclave("cluster", "members"))
 
 
-def test_the_seal_key_is_found_by_its_variable_and_asked_for_without(own_node, tmp_path):
+def test_seal_key_comes_from_its_variable_and_a_missing_key_names_the_flag(own_node, tmp_path):
     file, seal_key = tmp_path / "snapshot", own_node.data / "seal.key"
     assert conclave("operator", "snapshot", "save", file, "--data-dir", own_node.data).returncode == 0
     inspected = conclave("operator", "snapshot", "inspect", file, CONCLAVE_SEAL_KEY_FILE=str(seal_key))
@@ -84,35 +85,35 @@ def test_the_seal_key_is_found_by_its_variable_and_asked_for_without(own_node, t
     own_node.stop()
     seal_key.rename(tmp_path / "seal.key")
     for command in (["serve"], ["cluster", "recover"]):
-        said = refusal(conclave(*command, "--data-dir", own_node.data))
-        assert f"cannot open '{seal_key}'" in said and "--seal-key-file" in said
+        message = refusal(conclave(*command, "--data-dir", own_node.data))
+        assert f"cannot open '{seal_key}'" in message and "--seal-key-file" in message
 
 
-def test_a_wildcard_for_an_address_is_answered_with_the_right_form(make_node):
-    said = refusal(conclave("serve", "--data-dir", make_node().data, "--listen", "*:8443"))
-    assert "--listen" in said and "0.0.0.0:8443" in said
+def test_wildcard_address_error_suggests_the_right_form(make_node):
+    message = refusal(conclave("serve", "--data-dir", make_node().data, "--listen", "*:8443"))
+    assert "--listen" in message and "0.0.0.0:8443" in message
 
 
-def test_a_name_without_an_address_is_named(make_node):
+def test_unresolvable_host_error_names_the_host_and_setting(make_node):
     done = conclave("serve", "--data-dir", make_node().data, "--listen", "127.0.0.1:0", "--peer-listen", "nowhere.invalid:0", "--log-level", "Error")
-    said = refusal(done)
-    assert "nowhere.invalid" in said and "peer-listen" in said
+    message = refusal(done)
+    assert "nowhere.invalid" in message and "peer-listen" in message
 
 
-def test_the_log_writes_addresses_as_operators_do(own_node):
+def test_log_shows_addresses_as_host_and_port(own_node):
     assert own_node.host in [line["address"] for line in log_lines(own_node, "listening")]
 
 
-def test_the_file_with_the_ops_address_has_it_as_one_types_it(make_node):
+def test_ops_address_file_is_usable_in_a_url(make_node):
     node = make_node().start(options=["--ops-listen", "[::1]:0"])
     with urllib.request.urlopen(f"http://{(node.data / 'ops-address').read_text().strip()}/health", timeout=10) as answer:
         assert answer.status == 200
 
 
-# ---------------------------------------------------------------- files that others made or changed
+# ---------------------------------------------------------------- files created or changed by other tools
 
 
-def test_a_token_file_may_be_a_link_and_come_from_windows(make_node, tmp_path):
+def test_token_file_may_be_a_symlink_in_utf16_with_crlf(make_node, tmp_path):
     first = make_node(peer_address=f"127.0.0.1:{free_ports(1)[0]}").start()
     token = conclave("cluster", "token", "create", "--data-dir", first.data).stdout
     saved = tmp_path / "..data"
@@ -127,33 +128,33 @@ def test_a_token_file_may_be_a_link_and_come_from_windows(make_node, tmp_path):
         second.end()
 
 
-def test_a_node_that_waits_to_be_let_in_stops_when_it_is_told_to(own_node, tmp_path):
+def test_node_waiting_to_join_stops_on_sigterm(own_node, tmp_path):
     token = conclave("cluster", "token", "create", "--data-dir", own_node.data).stdout.strip()
     assert own_node.stop() == 0
-    lonely = Node(tmp_path / "lonely")
-    nowhere = f"127.0.0.1:{free_ports(1)[0]}"
-    lonely.start(wait=False, options=["--join", nowhere], environment={"CONCLAVE_JOIN_TOKEN": token})
+    joiner = Node(tmp_path / "lonely")
+    unused_address = f"127.0.0.1:{free_ports(1)[0]}"
+    joiner.start(wait=False, options=["--join", unused_address], environment={"CONCLAVE_JOIN_TOKEN": token})
     try:
-        wait_for(lambda: log_lines(lonely, "cannot join yet; retrying"), 20, "the first attempt")
-        lonely.process.send_signal(signal.SIGTERM)
-        assert lonely.process.wait(10) == 0
+        wait_for(lambda: log_lines(joiner, "cannot join yet; retrying"), 20, "the first attempt")
+        joiner.process.send_signal(signal.SIGTERM)
+        assert joiner.process.wait(10) == 0
     finally:
-        lonely.end()
+        joiner.end()
 
 
-def as_kubernetes_does(data: Path, group: int) -> None:
-    """What happens to a volume whose pod has an `fsGroup`, each time it is mounted."""
+def apply_fs_group(data: Path, group: int) -> None:
+    """Changes group and modes as Kubernetes does each time it mounts a volume for a pod with an `fsGroup`."""
     for path in [data, *data.rglob("*")]:
         os.chown(path, -1, group)
         path.chmod(stat.S_IMODE(path.stat().st_mode) | (0o2770 if path.is_dir() else 0o660))
 
 
-def test_a_platform_may_open_the_files_to_the_group_of_the_service(own_node):
+def test_files_may_be_accessible_to_the_service_group_but_not_to_everyone(own_node):
     assert own_node.stop() == 0
-    as_kubernetes_does(own_node.data, os.getgid())
+    apply_fs_group(own_node.data, os.getgid())
     own_node.start()
     assert own_node.stop() == 0
-    # As systemd does with a StateDirectory at each start.
+    # systemd sets this mode on a StateDirectory at each start.
     own_node.data.chmod(0o755)
     own_node.start()
     assert stat.S_IMODE(own_node.data.stat().st_mode) == 0o700 and own_node.stop() == 0
@@ -163,7 +164,7 @@ def test_a_platform_may_open_the_files_to_the_group_of_the_service(own_node):
 
 
 @pytest.mark.skipif(os.getuid() != 0, reason="only root can give a file to a group that it is not in")
-def test_a_group_that_the_service_is_not_in_is_kept_out(make_node):
+def test_seal_key_readable_by_another_group_is_refused(make_node):
     node = make_node()
     key = node.data / "seal.key"
     os.chown(key, -1, 4_242)
@@ -171,14 +172,14 @@ def test_a_group_that_the_service_is_not_in_is_kept_out(make_node):
     assert "chmod 600" in refusal(conclave("serve", "--data-dir", node.data, "--listen", "127.0.0.1:0"))
 
 
-# ---------------------------------------------------------------- what a refused `init` leaves
+# ---------------------------------------------------------------- `init` and `check`
 
 
 def init(data: Path, *options: str, **more):
     return conclave("operator", "init", "--data-dir", data, "--region", "us-east-1", *options, **more)
 
 
-def test_a_refused_init_leaves_no_trace(tmp_path):
+def test_refused_init_leaves_no_files(tmp_path):
     data, seal = tmp_path / "data", tmp_path / "seal.key"
     for options in (["--listen", "nowhere"], ["--peer-listen", "0.0.0.0:8444"], ["--tls-name", "a b"], ["--account", "1"]):
         refusal(init(data, "--seal-key-file", str(seal), *options))
@@ -196,38 +197,39 @@ def make_key(path: Path) -> Path:
     return path
 
 
-def test_a_seal_key_may_be_there_before_the_node(tmp_path):
-    """A package or a platform puts it there. systemd hands it to the service as a credential."""
+def test_init_uses_an_existing_seal_key(tmp_path):
+    """A package or platform may provide the key beforehand. systemd passes it to the service as a credential."""
     data, key = tmp_path / "data", make_key(tmp_path / "credentials" / "seal.key")
     assert init(data, "--seal-key-file", str(key)).returncode == 0 and not (data / "seal.key").exists()
     assert "cannot open" in refusal(conclave("check", "--data-dir", data))
     assert conclave("check", "--data-dir", data, CREDENTIALS_DIRECTORY=str(key.parent)).returncode == 0
 
 
-def test_a_check_says_what_counts_and_what_would_stop_the_start(own_node, tmp_path):
+def test_check_reports_effective_settings_and_startup_errors(own_node, tmp_path):
     file = tmp_path / "conclave.yaml"
     file.write_text(f"data-dir: {own_node.data}\nlisten: 127.0.0.1:1\npeer-listen: 127.0.0.1:2\n")
     variables = {"CONCLAVE_PEER_LISTEN": "127.0.0.1:4", "CONCLAVE_LISTN": "x"}
     done = conclave("check", "--config", file, "--listen", "127.0.0.1:3", "--format", "json", **variables)
-    told = {setting["setting"]: (setting["value"], setting["from"]) for setting in json.loads(done.stdout)}
-    assert told == {
+    reported = {setting["setting"]: (setting["value"], setting["from"]) for setting in json.loads(done.stdout)}
+    assert reported == {
         "data-dir": (str(own_node.data), f"data-dir in '{file}'"), "listen": ("127.0.0.1:3", "--listen"),
         "peer-listen": ("127.0.0.1:4", "CONCLAVE_PEER_LISTEN"),
     }
     assert "CONCLAVE_LISTN" in done.stderr
-    slips = [
+    mistakes = [
         (f"data-dir: {own_node.data}\nlisten: nowhere", "is not an address"),
         (f"data-dir: {own_node.data}\nseal-key-file: /nowhere", "cannot open '/nowhere'"),
         (f"data-dir: {tmp_path}", "holds no node"),
     ]
-    for text, said in slips:
+    for text, expected in mistakes:
         file.write_text(text)
-        assert said in refusal(conclave("check", "--config", file))
+        assert expected in refusal(conclave("check", "--config", file))
 
 
 @pytest.mark.skipif(os.getuid() != 0, reason="only root can give files away")
-def test_a_check_by_another_user_names_the_cause_and_nothing_to_change(tmp_path):
-    """As root it would object to a key that the node's own user may read, and advise to take it away."""
+def test_check_by_another_user_says_to_run_as_the_owner(tmp_path):
+    """Otherwise, run as root, `check` would reject a key that the node's user may read and advise removing that access.
+    """
     data, key = tmp_path / "data", make_key(tmp_path / "seal.key")
     assert init(data, "--seal-key-file", str(key)).returncode == 0
     for path in [data, *data.rglob("*")]:
@@ -237,7 +239,7 @@ def test_a_check_by_another_user_names_the_cause_and_nothing_to_change(tmp_path)
     assert "belongs to another user; run conclave as its owner" in refusal(conclave("check", "--data-dir", data, "--seal-key-file", key))
 
 
-def test_a_directory_that_was_made_by_hand_is_closed_and_one_in_use_is_not(tmp_path):
+def test_init_restricts_an_empty_directory_but_leaves_a_nonempty_one_unchanged(tmp_path):
     empty, used = tmp_path / "empty", tmp_path / "used"
     for directory in (empty, used):
         directory.mkdir(mode=0o755)
@@ -249,8 +251,8 @@ def test_a_directory_that_was_made_by_hand_is_closed_and_one_in_use_is_not(tmp_p
 
 
 @pytest.mark.parametrize("given", [False, True])
-def test_a_root_key_that_nobody_saw_belongs_to_no_cluster(tmp_path, given):
-    """It is shown once."""
+def test_init_creates_nothing_if_it_cannot_print_the_root_key(tmp_path, given):
+    """The root key is shown only once, so a cluster must not be left behind with a key that nobody has seen."""
     key = tmp_path / "key"
     if given:
         make_key(key)
@@ -263,7 +265,7 @@ def test_a_root_key_that_nobody_saw_belongs_to_no_cluster(tmp_path, given):
     assert list(tmp_path.iterdir()) == [key][:given]
 
 
-def test_a_token_that_nobody_saw_is_an_error(own_node):
+def test_token_create_fails_if_it_cannot_print_the_token(own_node):
     with open("/dev/full", "wb") as full:
         done = subprocess.run(
             [executable(), "cluster", "token", "create", "--data-dir", str(own_node.data)],
@@ -272,16 +274,16 @@ def test_a_token_that_nobody_saw_is_an_error(own_node):
     assert done.returncode == 1 and "No space left" in done.stderr
 
 
-def test_what_an_init_left_that_was_cut_short_is_named(tmp_path):
+def test_init_reports_an_earlier_interrupted_init(tmp_path):
     data = tmp_path / "data"
     assert init(data).returncode == 0
-    (data / "keyring").unlink() # which it writes last
+    (data / "keyring").unlink() # `init` writes this file last.
     assert "cut short" in refusal(init(data)) and "seal.key" not in refusal(init(data))
 
 
 @pytest.mark.skipif(os.getuid() != 0, reason="only root can give files away")
-def test_a_word_on_the_next_upgrade_is_left_by_the_owner_alone(tmp_path):
-    """The node could not read that of another user, and would not start."""
+def test_only_the_directory_owner_can_hold_an_upgrade(tmp_path):
+    """The node could not read a hold file owned by another user, and would fail to start."""
     data = tmp_path / "data"
     assert init(data).returncode == 0
     os.chown(data / "keyring", 1, 1)
@@ -290,7 +292,7 @@ def test_a_word_on_the_next_upgrade_is_left_by_the_owner_alone(tmp_path):
     assert conclave("cluster", "upgrade", "--hold", "--data-dir", data).returncode == 0
 
 
-def test_an_init_without_room_leaves_no_trace(tmp_path):
+def test_init_on_a_full_disk_leaves_no_files(tmp_path):
     with small_file_system(tmp_path / "disk", 1) as disk:
         refusal(init(disk / "data"))
         assert list(disk.iterdir()) == []
@@ -300,25 +302,25 @@ def test_an_init_without_room_leaves_no_trace(tmp_path):
 
 
 @LONG
-def test_the_status_of_a_node_that_is_down_or_hangs_has_a_number_of_its_own(own_node, tmp_path):
-    """1 says that the cluster serves, with something amiss."""
-    def code(data: Path) -> int:
+def test_status_exits_with_3_if_the_node_is_down_or_hangs(own_node, tmp_path):
+    """Exit status 1 is reserved for a cluster that serves but has a problem."""
+    def exit_status(data: Path) -> int:
         return conclave("cluster", "status", "--data-dir", data).returncode
 
-    wait_for(lambda: code(own_node.data) == 0, 20, "a healthy node")
+    wait_for(lambda: exit_status(own_node.data) == 0, 20, "a healthy node")
     own_node.process.send_signal(signal.SIGSTOP)
     try:
         hanging = conclave("cluster", "status", "--data-dir", own_node.data)
         assert hanging.returncode == 3 and "does not answer" in hanging.stderr
-        # It would not see a word that is left for its next start.
+        # A hung node is still running, so it would miss a hold file, which is read only at startup.
         assert "does not answer" in refusal(conclave("cluster", "upgrade", "--hold", "--data-dir", own_node.data))
     finally:
         own_node.process.send_signal(signal.SIGCONT)
     assert own_node.stop() == 0
-    assert code(own_node.data) == 3 and code(tmp_path / "nothing") == 3
+    assert exit_status(own_node.data) == 3 and exit_status(tmp_path / "nothing") == 3
 
 
-def test_the_status_says_how_many_nodes_may_be_lost(own_node):
+def test_status_reports_how_many_node_losses_are_tolerated(own_node):
     wait_for(lambda: conclave("cluster", "status", "--data-dir", own_node.data).returncode == 0, 20, "a healthy node")
     assert "No further node may be lost" in conclave("cluster", "status", "--data-dir", own_node.data).stdout
     assert json.loads(conclave("cluster", "status", "--data-dir", own_node.data, "--format", "json").stdout)["tolerated_losses"] == 0

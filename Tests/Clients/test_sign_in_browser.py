@@ -1,5 +1,5 @@
-"""What can go wrong in the browser while somebody signs in: bad links, bad state, and a provider that misbehaves."""
-# Tests name the imported fixtures as arguments.
+"""Browser sign-in failures: invalid links, invalid state, and a misbehaving provider."""
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
 # ruff: noqa: F811
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ from support.sign_in import (
 from support.sign_in_flow import (  # noqa: F401
     assert_refused,
     browser,
-    changed,
     cluster,
     first,
     login,
     provider,
     scripted,
+    with_query,
 )
 from support.sign_in_providers import json_reply
 from support.waiting import wait_for
@@ -55,13 +55,13 @@ NODE_COUNT = 1
     (SAME_DEVICE, {"state": "a\r\nb"}, "state"),
     (SAME_DEVICE, {"request": "AAAA"}, "expired"),
 ])
-def test_a_bad_link_leads_nowhere(first: Node, browser: Browser, client: str, changes: dict, words: str) -> None:
+def test_invalid_link_is_refused_without_a_redirect(first: Node, browser: Browser, client: str, changes: dict, words: str) -> None:
     page = browser.request(Login(first, client).url(**changes))
     assert_refused(page, 400, words)
     assert list(page.links.values()) == [f"{first.endpoint}/console"] and not browser.cookies
 
 
-def test_state_belongs_to_the_browser_that_began(first: Node, provider: ScriptedProvider, browser: Browser, login: Login) -> None:
+def test_state_is_bound_to_the_browser_that_started_the_sign_in(first: Node, provider: ScriptedProvider, browser: Browser, login: Login) -> None:
     url, calls = browser.callback_url(login.url(), "alice"), provider.calls["/token"]
     other = Browser(first, provider)
     assert_refused(other.request(url), 400, "another browser")
@@ -69,9 +69,9 @@ def test_state_belongs_to_the_browser_that_began(first: Node, provider: Scripted
     assert_refused(other.request(url), 400, "another browser")
     state = dict(parse_qsl(urlsplit(url).query))["state"]
     for wrong in [None, "x", state[:-8], state[:40] + state[40:].swapcase()]:
-        assert_refused(browser.request(changed(url, state=wrong)), 400, "did not begin here")
+        assert_refused(browser.request(with_query(url, state=wrong)), 400, "did not begin here")
     assert_refused(browser.request(f"{url}&code=second"), 400, "twice")
-    assert_refused(browser.request(changed(url, iss="https://other.invalid")), 400, "another provider")
+    assert_refused(browser.request(with_query(url, iss="https://other.invalid")), 400, "another provider")
     assert provider.calls["/token"] == calls
 
     page = browser.request(url)
@@ -82,7 +82,7 @@ def test_state_belongs_to_the_browser_that_began(first: Node, provider: Scripted
     assert_refused(browser.request(action, {**fields, "role": f"arn:aws:iam::{ACCOUNT}:role/admin"}), 403, "does not admit you")
 
 
-def test_the_providers_code_works_once_and_the_page_offers_another_try(browser: Browser, login: Login) -> None:
+def test_provider_code_works_once_and_the_page_offers_a_retry(browser: Browser, login: Login) -> None:
     url = browser.callback_url(login.url(), "alice")
     assert browser.request(url).roles
     page = browser.request(url)
@@ -90,15 +90,15 @@ def test_the_providers_code_works_once_and_the_page_offers_another_try(browser: 
     assert login.redeem(login.code_of(browser.choose(browser.role_page(page.links["Try again"], "alice")))).arn
 
 
-def test_the_provider_refuses_the_person(browser: Browser, login: Login) -> None:
-    url = changed(browser.callback_url(login.url(), "alice"), code=None, error_description="Call 555-0100")
-    assert_refused(browser.request(changed(url, error="access_denied")), 403, "(access_denied)")
-    page = browser.request(changed(url, error="<b>Call 555-0100</b>"))
+def test_provider_error_is_shown_without_its_free_text(browser: Browser, login: Login) -> None:
+    url = with_query(browser.callback_url(login.url(), "alice"), code=None, error_description="Call 555-0100")
+    assert_refused(browser.request(with_query(url, error="access_denied")), 403, "(access_denied)")
+    page = browser.request(with_query(url, error="<b>Call 555-0100</b>"))
     assert_refused(page, 403, "did not sign you in")
     assert "555-0100" not in page.body
 
 
-def test_no_link_shows_a_code(first: Node, browser: Browser) -> None:
+def test_confirmation_page_does_not_show_a_code_from_the_url(first: Node, browser: Browser) -> None:
     assert_refused(browser.request(f"{first.endpoint}/v1/sessions/confirmation?code=a&state=b"), 400, "aws login --remote")
 
 
@@ -120,7 +120,7 @@ def test_no_link_shows_a_code(first: Node, browser: Browser) -> None:
     ({"groups": ["payments", *map(str, range(1500))]}, "too many groups"),
     ({"groups": ["payments", *(f"{number:036}" for number in range(999))]}, "fewer groups"),
 ], ids=lambda value: value if isinstance(value, str) else "")
-def test_a_bad_id_token_gives_no_session(provider: ScriptedProvider, browser: Browser, login: Login, claims: dict, words: str) -> None:
+def test_invalid_id_token_is_refused(provider: ScriptedProvider, browser: Browser, login: Login, claims: dict, words: str) -> None:
     provider.claims = claims
     assert_refused(browser.request(browser.callback_url(login.url(), "alice")), 403, words)
 
@@ -130,7 +130,7 @@ def test_many_groups_fit_into_the_form(first: Node, provider: ScriptedProvider) 
     assert sign_in(first, provider, "alice").renew().client("sts").get_caller_identity()
 
 
-def test_a_name_with_markup_stays_text(provider: ScriptedProvider, browser: Browser, login: Login) -> None:
+def test_markup_in_a_name_is_escaped(provider: ScriptedProvider, browser: Browser, login: Login) -> None:
     name = '"><script>alert(1)</script>'
     for groups, status in [(["payments"], 200), ([name], 403)]:
         provider.add_person(name, groups=groups)
@@ -146,13 +146,13 @@ def test_a_name_with_markup_stays_text(provider: ScriptedProvider, browser: Brow
     ((307, {"Location": "/moved"}, b""), "cannot be used"),
     (json_reply({"error": "invalid_client"}, 401), "client id or secret"),
 ], ids=["garbage", "number", "long", "error", "redirect", "secret"])
-def test_a_bad_answer_gives_no_session(provider: ScriptedProvider, browser: Browser, login: Login, reply: Any, words: str) -> None:
+def test_invalid_provider_response_is_refused(provider: ScriptedProvider, browser: Browser, login: Login, reply: Any, words: str) -> None:
     provider.faults["/token"] = lambda: reply
     assert_refused(browser.request(browser.callback_url(login.url(), "alice")), 502, words)
     assert provider.calls["/moved"] == 0
 
 
-def test_a_provider_that_hangs_stops_no_renewal(first: Node, provider: ScriptedProvider, browser: Browser, login: Login) -> None:
+def test_hung_provider_does_not_block_renewals(first: Node, provider: ScriptedProvider, browser: Browser, login: Login) -> None:
     session, calls = sign_in(first, provider, "alice"), provider.calls["/token"]
     provider.faults["/token"] = provider.hang
     with ThreadPoolExecutor() as pool:
@@ -163,7 +163,7 @@ def test_a_provider_that_hangs_stops_no_renewal(first: Node, provider: ScriptedP
     wait_for(lambda: f"no answer from {provider.url}" in first.log.read_text(), 30, "the cause in the log")
 
 
-def test_the_provider_changes_its_keys_in_the_middle(provider: ScriptedProvider, browser: Browser, login: Login) -> None:
+def test_provider_key_rotation_during_sign_in_works_but_unpublished_keys_fail(provider: ScriptedProvider, browser: Browser, login: Login) -> None:
     url = browser.callback_url(login.url(), "alice")
     provider.key = SigningKey()
     assert browser.request(url).roles

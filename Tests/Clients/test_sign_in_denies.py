@@ -1,5 +1,7 @@
-"""A Deny on people holds in trust, identity and secret policies, also in derived sessions. One that can never apply is a finding."""
-# Tests name the imported fixtures as arguments.
+"""A Deny on signed-in people applies in trust, identity and secret policies, also to derived sessions. A Deny that can
+never apply is reported as a finding.
+"""
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
 # ruff: noqa: F811
 from __future__ import annotations
 
@@ -36,20 +38,23 @@ def settings(cluster, scripted) -> None:
 
 
 def deny_in_secret(node, condition: dict) -> str:
-    """The ARN of a new secret whose policy denies reading."""
+    """Creates a secret whose policy denies reading under `condition`, and returns its ARN."""
     arn = node.client().create_secret(Name=new_name(), SecretString="x")["ARN"]
     node.client().put_resource_policy(SecretId=arn, ResourcePolicy=policy({**DENY_READ, "Principal": "*", "Condition": condition}))
     return arn
 
 
-def readers(node, provider, sub: str, role: str) -> list:
-    """Clients of the person's session, and of a session derived from it."""
+def session_clients(node, provider, sub: str, role: str) -> list:
+    """Returns clients for the person's session and for a session derived from it."""
     login = sign_in(node, provider, sub, role)
     return [login.client(), as_somebody(node, login.client("sts").assume_role(RoleArn=role, RoleSessionName="derived")["Credentials"])]
 
 
 def assert_deny_holds(node, provider, condition: dict, denied: str, colleague: str, userinfo: dict | None = None) -> None:
-    """In each kind of policy the condition stops the subject `denied`, whose userinfo may differ from the token, and not `colleague`."""
+    """Checks that, in each kind of policy, a Deny with `condition` blocks the subject `denied` but not `colleague`.
+
+    `userinfo` is the provider's userinfo response for `denied`, which may differ from the ID token.
+    """
     role, guarded = create_role(node, provider, CHAIN), create_role(node, provider, trust_statement(provider, condition, "Deny"))
     chained = create_role(node, provider, CHAIN, {**CHAIN, "Effect": "Deny", "Condition": condition})
     by_identity = node.client().create_secret(Name=new_name(), SecretString="x")["ARN"]
@@ -85,26 +90,26 @@ def assert_deny_holds(node, provider, condition: dict, denied: str, colleague: s
     pytest.param("StringEquals", "groups", "contractors", {"groups": ["staff", "contractors"]}, id="group without ForAnyValue", marks=LONG),
     pytest.param("ForAnyValue:StringEquals", "realm_access.roles", "temp", {"realm_access": {"roles": ["temp"]}}, id="nested claim", marks=LONG),
 ])
-def test_a_deny_on_a_claim(first, provider, operator, key, value, claims):
+def test_deny_on_a_claim_applies(first, provider, operator, key, value, claims):
     denied, colleague = add_person(provider, **{**COLLEAGUE, **claims}), add_person(provider, **COLLEAGUE)
     assert_deny_holds(first, provider, {operator: {f"{provider.host}:{key}": value}}, denied, colleague)
 
 
 @LONG
-def test_a_deny_on_the_subject(first, provider):
+def test_deny_on_the_subject_applies(first, provider):
     denied, colleague = (add_person(provider, **COLLEAGUE) for _ in range(2))
     assert_deny_holds(first, provider, {"StringEquals": {f"{provider.host}:sub": denied}}, denied, colleague)
 
 
 @LONG
-def test_a_deny_on_a_group_that_only_userinfo_has(first, provider):
+def test_deny_applies_to_a_group_sent_only_in_userinfo(first, provider):
     denied, colleague = (add_person(provider, **COLLEAGUE) for _ in range(2))
     condition = {"ForAnyValue:StringEquals": {f"{provider.host}:groups": "contractors"}}
     assert_deny_holds(first, provider, condition, denied, colleague, userinfo={"groups": ["staff", "contractors"]})
 
 
 @LONG
-def test_a_deny_on_a_group_from_a_nested_groups_claim(first, provider):
+def test_deny_applies_to_a_group_from_a_nested_claim(first, provider):
     denied, colleague = (add_person(provider, realm_access={"roles": [group]}) for group in ("contractors", "staff"))
     enable(first, provider, "--groups-claim", "realm_access.roles")
     try:
@@ -114,16 +119,16 @@ def test_a_deny_on_a_group_from_a_nested_groups_claim(first, provider):
 
 
 @LONG
-def test_a_deny_on_the_age_of_the_second_factor(first, provider):
+def test_deny_on_mfa_age_applies(first, provider):
     denied, colleague = add_person(provider, **COLLEAGUE, auth_time=int(time.time()) - 7200), add_person(provider, **COLLEAGUE)
     assert_deny_holds(first, provider, {"NumericGreaterThan": {"aws:MultiFactorAuthAge": "3600"}}, denied, colleague)
 
 
 @LONG
-def test_the_second_factor_ages_during_a_session(first, provider):
+def test_mfa_age_increases_during_a_session(first, provider):
     arn = deny_in_secret(first, {"NumericGreaterThan": {"aws:MultiFactorAuthAge": "3600"}})
     role = create_role(first, provider, CHAIN)
-    clients = readers(first, provider, add_person(provider, **COLLEAGUE, auth_time=int(time.time()) - 3596), role)
+    clients = session_clients(first, provider, add_person(provider, **COLLEAGUE, auth_time=int(time.time()) - 3596), role)
 
     def reads() -> set[str]:
         return {outcome(client.get_secret_value, SecretId=arn) for client in clients for _ in range(3)}
@@ -132,19 +137,19 @@ def test_the_second_factor_ages_during_a_session(first, provider):
     wait_for(lambda: reads() == {DENIED}, 15, "the Deny to apply", every=0.3)
 
 
-def test_a_deny_on_everybody_who_signs_in(first, provider):
+def test_deny_on_the_sign_in_key_blocks_only_signed_in_people(first, provider):
     arn = deny_in_secret(first, {"Bool": {"conclave:SignIn": "true"}})
-    clients = [*readers(first, provider, add_person(provider, **COLLEAGUE), create_role(first, provider, CHAIN)), first.client()]
+    clients = [*session_clients(first, provider, add_person(provider, **COLLEAGUE), create_role(first, provider, CHAIN)), first.client()]
     assert [outcome(client.get_secret_value, SecretId=arn) for client in clients] == [DENIED, DENIED, "ok"]
 
 
 @LONG
-def test_batches_and_explain_agree_with_a_deny_on_a_group(first, provider):
+def test_batch_reads_and_explain_honour_a_deny_on_a_group(first, provider):
     arn = deny_in_secret(first, {"ForAnyValue:StringEquals": {f"{provider.host}:groups": "contractors"}})
     role = create_role(first, provider, CHAIN)
     for group, decision, count in [("staff", "allowed", 1), ("contractors", "explicit_deny", 0)]:
         sub = add_person(provider, groups=[group])
-        for client in readers(first, provider, sub, role):
+        for client in session_clients(first, provider, sub, role):
             assert len(client.batch_get_secret_value(SecretIdList=[arn])["SecretValues"]) == count
         done = audit.run(first, "access", "explain", "--principal", sub, "--action", "GetSecretValue", "--resource", arn)
         assert json.loads(done.stdout)["decision"] == decision
@@ -161,7 +166,7 @@ def test_a_deny_that_can_never_apply_is_a_finding_until_it_is_corrected(first, p
     secret = deny_in_secret(first, {"ForAnyValue:StringEquals": {"other.example.org:groups": "contractors"}})
     role = create_role(first, provider, trust_statement(provider, {"Bool": {"conclave:SignedIn": "true"}}, "Deny"))
     key = make_key(first, {"Effect": "Deny", "Principal": "*", "Action": "kms:Decrypt", "Resource": "*", "Condition": in_vpc})
-    # A negated condition is met without the key, so this Deny applies.
+    # A negated condition is true when the key is absent, so this Deny does apply and is not a finding.
     deny_in_secret(first, {"StringNotEquals": {"aws:SourceVpc": "vpc-1"}})
     expected = {user_arn: "'InVpc'", secret: "other.example.org:groups", role: "conclave:SignedIn", key: "aws:SourceVpc"}
     wait_for(lambda: set(findings()) == set(expected), 15, "a finding for each policy", every=0.3)
@@ -174,7 +179,7 @@ def test_a_deny_that_can_never_apply_is_a_finding_until_it_is_corrected(first, p
 
 
 @LONG
-def test_a_deny_on_the_second_factors_age_is_a_finding_while_no_factor_counts(first, provider):
+def test_deny_on_mfa_age_is_a_finding_while_mfa_is_not_configured(first, provider):
     arn = deny_in_secret(first, {"NumericGreaterThan": {"aws:MultiFactorAuthAge": "3600"}})
     enable(first, provider)
     try:

@@ -1,5 +1,5 @@
-"""The way from a provider to credentials, as browsers and `aws login` take it, and the check of its settings."""
-# Tests name the imported fixtures as arguments.
+"""The sign-in flow from provider to credentials, as browsers and `aws login` run it, and `conclave sign-in check`."""
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
 # ruff: noqa: F811
 from __future__ import annotations
 
@@ -45,13 +45,13 @@ pytestmark = pytest.mark.about("signin")
 NODE_COUNT = 3
 
 
-# -- The usual way
+# -- The normal flow
 
 
 @pytest.mark.parametrize("client", [SAME_DEVICE, CROSS_DEVICE, CONSOLE])
 def test_each_step_may_reach_another_node(cluster: Cluster, first: Node, provider: ScriptedProvider, client: str) -> None:
-    turns = itertools.cycle(cluster.nodes)
-    browser, login = Browser(first, provider, balancer=lambda: next(turns)), Login(first, client)
+    round_robin = itertools.cycle(cluster.nodes)
+    browser, login = Browser(first, provider, balancer=lambda: next(round_robin)), Login(first, client)
     page = browser.role_page(login.url(), "alice")
     assert page.roles == [f"arn:aws:iam::{ACCOUNT}:role/{name}" for name in ("payments", "reports")]
     assert ("asks to act as you" in page.text) == (client != CONSOLE) and "alice@example.org" in page.text
@@ -63,14 +63,14 @@ def test_each_step_may_reach_another_node(cluster: Cluster, first: Node, provide
 
     old = login.answer
     assert "idToken" not in login.renew(cluster.nodes[2]).answer and login.answer["accessToken"] != old["accessToken"]
-    # Several programs share one cache file.
+    # An old refresh token must stay valid, because several programs share one cache file.
     assert login.renew(refreshToken=old["refreshToken"]).client("sts").get_caller_identity()["Arn"] == login.arn
     login.sign_out(cluster.nodes[1])
     login.sign_out()
     assert error_of(login.renew) == (401, "TOKEN_EXPIRED")
 
 
-def test_any_nodes_address_leads_to_the_public_url(cluster: Cluster, first: Node, browser: Browser) -> None:
+def test_any_node_redirects_to_the_public_url(cluster: Cluster, first: Node, browser: Browser) -> None:
     login = Login(cluster.nodes[2], CROSS_DEVICE)
     moved = browser.request(login.url())
     assert moved.location.startswith(f"{first.endpoint}/v1/authorize?") and not browser.cookies
@@ -83,12 +83,12 @@ def test_two_tabs_sign_in_at_once(first: Node, browser: Browser) -> None:
         assert tab.redeem(tab.code_of(browser.choose(browser.request(url)))).arn
 
 
-def test_cancel_tells_the_client(browser: Browser, login: Login) -> None:
+def test_cancel_redirects_to_the_client_with_access_denied(browser: Browser, login: Login) -> None:
     action, fields = browser.role_page(login.url(), "alice").form
     assert browser.request(action, {**fields, "cancel": "yes"}).location == f"{login.redirect_uri}?error=access_denied&state={login.state}"
 
 
-def test_pages_run_nothing_and_cookies_authorize_nothing(first: Node, browser: Browser, login: Login) -> None:
+def test_pages_have_security_headers_and_cookies_do_not_authenticate_api_calls(first: Node, browser: Browser, login: Login) -> None:
     cookie = browser.request(login.url()).headers["Set-Cookie"]
     assert cookie.startswith("__Host-") and cookie.endswith("; Path=/; Secure; HttpOnly; SameSite=Lax")
     for page, action in [(browser.role_page(login.url(), "alice"), "'self' http://127.0.0.1:49152"), (browser.open(login.url(state=None)), "'none'")]:
@@ -100,7 +100,7 @@ def test_pages_run_nothing_and_cookies_authorize_nothing(first: Node, browser: B
 
 
 @pytest.mark.usefixtures("reconfigured")
-def test_a_provider_that_others_wrote(first: Node, tmp_path: Any) -> None:
+def test_sign_in_works_with_a_third_party_provider(first: Node, tmp_path: Any) -> None:
     with MockProvider(tmp_path) as mock:
         mock.add_person("alice", **ALICE)
         enable(first, mock, "--userinfo")
@@ -112,14 +112,14 @@ def test_a_provider_that_others_wrote(first: Node, tmp_path: Any) -> None:
 
 @pytest.mark.usefixtures("reconfigured")
 @pytest.mark.parametrize("method, flags", [("client_secret_post", []), ("none", ["--public-client"])])
-def test_other_ways_to_name_the_client(first: Node, provider: ScriptedProvider, method: str, flags: list) -> None:
+def test_client_secret_post_and_public_clients_work(first: Node, provider: ScriptedProvider, method: str, flags: list) -> None:
     provider.discovery = {"token_endpoint_auth_methods_supported": [method]}
     enable(first, provider, *flags)
     assert check(first)[0] == 0 and sign_in(first, provider, "alice").arn
 
 
 @pytest.mark.usefixtures("reconfigured")
-def test_userinfo_adds_groups_of_the_same_person(first: Node, provider: ScriptedProvider, browser: Browser, login: Login) -> None:
+def test_userinfo_adds_groups_only_for_the_same_subject(first: Node, provider: ScriptedProvider, browser: Browser, login: Login) -> None:
     enable(first, provider, "--userinfo")
     provider.claims, provider.userinfo = {"groups": None}, {"groups": ["admins"]}
     assert "/admin/" in sign_in(first, provider, "alice").arn
@@ -137,7 +137,7 @@ def test_check_prints_the_redirect_url(first: Node) -> None:
 
 
 @pytest.mark.usefixtures("reconfigured")
-def test_check_names_what_is_wrong(first: Node, provider: ScriptedProvider, tmp_path: Any) -> None:
+def test_check_reports_misconfiguration(first: Node, provider: ScriptedProvider, tmp_path: Any) -> None:
     for discovery, words in [
         ({"issuer": f"{provider.url}/"}, "exactly that as --issuer"),
         ({"token_endpoint": f"https://localhost:{provider.server_port}/token"}, "--allow-host"),
@@ -156,7 +156,7 @@ def test_check_names_what_is_wrong(first: Node, provider: ScriptedProvider, tmp_
 
 
 @pytest.mark.usefixtures("reconfigured")
-def test_without_sign_in(first: Node, provider: ScriptedProvider, browser: Browser, login: Login) -> None:
+def test_changing_or_disabling_sign_in_ends_sessions(first: Node, provider: ScriptedProvider, browser: Browser, login: Login) -> None:
     def described() -> dict:
         return json.loads(browser.request(f"{first.endpoint}/v1/sign-in").body)
 
@@ -172,10 +172,10 @@ def test_without_sign_in(first: Node, provider: ScriptedProvider, browser: Brows
     assert "conclave sign-in enable" in refusal(conclave("sign-in", "check", "--data-dir", first.data))
 
 
-# -- Last, because it leaves the cluster a node short
+# -- This test must run last, because it kills one of the shared cluster's nodes.
 
 
-def test_the_leader_is_lost_in_the_middle(cluster: Cluster, first: Node, provider: ScriptedProvider, login: Login) -> None:
+def test_sign_in_survives_losing_the_leader(cluster: Cluster, first: Node, provider: ScriptedProvider, login: Login) -> None:
     leader, others = cluster.leader_and_others()
     serving = [leader]
     browser = Browser(first, provider, balancer=lambda: serving[0])

@@ -1,5 +1,5 @@
 """`sign-in end`, `audit search` and `access explain` find a person by any name that the provider sent."""
-# Tests name the imported fixtures as arguments.
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
 # ruff: noqa: F811
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from support.sign_in_flow import add_person, cluster, create_role, error_of, fir
 pytestmark = pytest.mark.about("signin", "explain", "audit")
 
 NODE_COUNT = 1
-GONE = "UnrecognizedClientException"
+REVOKED = "UnrecognizedClientException"
 
 
 @pytest.fixture(scope="module")
@@ -56,11 +56,11 @@ def assert_found_and_ended(node: Node, provider: ScriptedProvider, role: str, se
     (ended,) = audit.told(node, "sign-in", "end", name)
     assert (ended["ended_sessions"], ended["people"]) == (1, [login.arn.rsplit("/", 1)[1]])
     assert error_of(login.renew) == (401, "TOKEN_EXPIRED")
-    assert [outcome(session.client().get_secret_value, SecretId=secret) for session in (login, bystander)] == [GONE, "ok"]
+    assert [outcome(session.client().get_secret_value, SecretId=secret) for session in (login, bystander)] == [REVOKED, "ok"]
 
 
 @pytest.mark.parametrize("name", ["sean.o'brien@example.org", *long_cases("jürgen@example.org", "guest_x.com#EXT#@example.org", "Ann Lee")])
-def test_a_name_that_a_session_name_cannot_hold(first, provider, role, secret_name, name_claim, name):
+def test_person_is_found_by_a_name_that_is_invalid_as_a_session_name(first, provider, role, secret_name, name_claim, name):
     name_claim("preferred_username")
     assert_found_and_ended(first, provider, role, secret_name, name, preferred_username=name)
 
@@ -71,11 +71,11 @@ def test_a_name_that_a_session_name_cannot_hold(first, provider, role, secret_na
     pytest.param("erin@example.org", {"email": "erin@example.org", "email_verified": False}, marks=LONG),
     pytest.param("fay@corp.example", {"email": "f.g@example.org", "email_verified": True, "upn": "fay@corp.example"}, marks=LONG),
 ], ids=["no email_verified", "apostrophe", "unverified", "upn"])
-def test_a_name_other_than_the_session_name(first, provider, role, secret_name, name, claims):
+def test_person_is_found_by_a_name_other_than_the_session_name(first, provider, role, secret_name, name, claims):
     assert_found_and_ended(first, provider, role, secret_name, name, **claims)
 
 
-def test_an_unverified_address_does_not_give_a_colleagues_identity(first, provider, role, secret_name, name_claim):
+def test_unverified_email_cannot_impersonate_a_colleague(first, provider, role, secret_name, name_claim):
     name_claim("email")
     address = "carol@example.org"
     subs = [add_person(provider, email=address, email_verified=is_verified) for is_verified in (True, False)]
@@ -100,7 +100,7 @@ def test_explain_asks_for_a_subject_if_two_people_have_the_name(first, provider,
     assert json.loads(explain(first, subs[0], secret_name).stdout)["decision"] == "allowed"
 
 
-def test_end_from_a_laptop_and_its_warning(first, provider, role):
+def test_remote_end_revokes_sessions_and_warns_if_none_match(first, provider, role):
     address, laptop = "gus@example.org", first.client_environment()
     login = sign_in(first, provider, add_person(provider, email=address), role)
     missed = conclave("sign-in", "end", "gus@exmple.org", **laptop)
@@ -108,13 +108,13 @@ def test_end_from_a_laptop_and_its_warning(first, provider, role):
     assert outcome(login.client().list_secrets) == "ok"
     done = conclave("sign-in", "end", address, **laptop)
     assert done.returncode == 0 and "Ended 1 session" in done.stdout and "other accounts" in done.stderr and "Warning" not in done.stderr, done
-    assert (outcome(login.client().list_secrets), error_of(login.renew)) == (GONE, (401, "TOKEN_EXPIRED"))
+    assert (outcome(login.client().list_secrets), error_of(login.renew)) == (REVOKED, (401, "TOKEN_EXPIRED"))
     again = conclave("sign-in", "end", address, "--data-dir", first.data, "--format", "json")
     assert (again.returncode, json.loads(again.stdout)["ended_sessions"]) == (0, 0) and "Warning: no session was ended" in again.stderr
 
 
 @LONG
-def test_end_from_a_laptop_needs_the_right_and_ends_everybody_with_the_name(first, provider, role):
+def test_remote_end_needs_permission_and_ends_all_people_with_the_name(first, provider, role):
     logins = [sign_in(first, provider, add_person(provider, name="Lee Chen"), role) for _ in range(2)]
     iam, user = first.client(service="iam"), new_name("user-")
     iam.create_user(UserName=user)
@@ -125,10 +125,10 @@ def test_end_from_a_laptop_needs_the_right_and_ends_everybody_with_the_name(firs
     allow = {"Effect": "Allow", "Action": "conclave:EndSignInSessions", "Resource": "*"}
     iam.put_user_policy(UserName=user, PolicyName="end", PolicyDocument=policy(allow))
     assert json.loads(conclave("sign-in", "end", "lee chen", "--format", "json", **laptop).stdout)["ended_sessions"] == 2
-    assert {outcome(login.client().list_secrets) for login in logins} == {GONE}
+    assert {outcome(login.client().list_secrets) for login in logins} == {REVOKED}
 
 
-def test_end_by_an_unverified_address_also_stops_the_choice_of_a_role(first, provider, role):
+def test_end_by_unverified_email_also_cancels_a_pending_role_choice(first, provider, role):
     browser = Browser(first, provider)
     page = browser.role_page(Login(first).url(), add_person(provider, email="hal@example.org"))
     audit.told(first, "sign-in", "end", "hal@example.org")
@@ -136,7 +136,7 @@ def test_end_by_an_unverified_address_also_stops_the_choice_of_a_role(first, pro
         browser.choose(page, role)
 
 
-def test_explain_quotes_the_address_in_its_command(first, provider, role):
+def test_explain_shell_quotes_the_email_in_its_suggested_command(first, provider, role):
     address = "x`id`$home|y@example.org"
     sign_in(first, provider, add_person(provider, email=address, email_verified=True), role)
     done = audit.run(first, "access", "explain", "--principal", address, "--action", "SignIn", "--resource", "admin")

@@ -1,5 +1,7 @@
-"""Sign-in with large teams, with the tokens and client registrations of common providers, and with a provider that refuses."""
-# Tests name the imported fixtures as arguments.
+"""Sign-in with large teams, with the token formats and client registrations of common providers, and with provider
+errors.
+"""
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
 # ruff: noqa: F811
 from __future__ import annotations
 
@@ -20,7 +22,6 @@ from support.sign_in_flow import (  # noqa: F401
     add_person,
     assert_refused,
     browser,
-    changed,
     check,
     cluster,
     create_role,
@@ -31,6 +32,7 @@ from support.sign_in_flow import (  # noqa: F401
     role_page,
     scripted,
     trust_statement,
+    with_query,
 )
 from support.sign_in_providers import json_reply
 from support.waiting import wait_for
@@ -46,7 +48,7 @@ def administer(node: Node, *arguments: object) -> None:
     assert done.returncode == 0, done.stderr
 
 
-def trust(node: Node, role: str) -> list[dict]:
+def trust_statements(node: Node, role: str) -> list[dict]:
     return node.client(service="iam").get_role(RoleName=role)["Role"]["AssumeRolePolicyDocument"]["Statement"]
 
 
@@ -65,26 +67,26 @@ def run_enable(node: Node, provider: ScriptedProvider, *more: object):
 
 
 @pytest.mark.parametrize("count", [9, pytest.param(200, marks=LONG)])
-def test_many_grants_on_one_role_and_revoking_one(first, provider, count):
+def test_revoking_one_of_many_grants_keeps_the_others(first, provider, count):
     role, addresses = new_name("role-"), [f"given.family{number}@department.example.org" for number in range(count)]
     for address in addresses:
         administer(first, "grant", "--email", address, "--role", role)
     administer(first, "revoke", "--email", addresses[4], "--role", role)
-    granted = [address for statement in trust(first, role) for address in statement["Condition"]["StringEquals"][f"{provider.host}:email"]]
+    granted = [address for statement in trust_statements(first, role) for address in statement["Condition"]["StringEquals"][f"{provider.host}:email"]]
     assert granted == addresses[:4] + addresses[5:]
     assert [is_admitted(first, provider, role, addresses[index]) for index in (0, 4, -1)] == [True, False, True]
 
 
 @LONG
 @pytest.mark.usefixtures("reconfigured")
-def test_a_grant_that_gains_a_second_factor_leaves_the_shared_statement(first, provider):
+def test_requiring_mfa_moves_a_grant_out_of_the_shared_statement(first, provider):
     enable(first, provider, "--mfa-amr", "otp")
     role, (ann, bob) = new_name("role-"), ("ann@shared.example", "bob@shared.example")
-    for whom in [("--email", ann), ("--email", bob), ("--group", bob), ("--email", bob, "--require-mfa")]:
-        administer(first, "grant", *whom, "--role", role)
+    for grantee in [("--email", ann), ("--email", bob), ("--group", bob), ("--email", bob, "--require-mfa")]:
+        administer(first, "grant", *grantee, "--role", role)
     assert [is_admitted(first, provider, role, address) for address in (ann, bob)] == [True, False]
     administer(first, "revoke", "--email", bob, "--role", role)
-    assert [json.dumps(statement).count(bob) for statement in trust(first, role)] == [0, 1]
+    assert [json.dumps(statement).count(bob) for statement in trust_statements(first, role)] == [0, 1]
     assert is_admitted(first, provider, role, ann)
 
 
@@ -99,7 +101,7 @@ def test_large_unused_claims_are_omitted_and_a_deny_on_one_still_holds(first, pr
     developer = "https://gitlab.org/claims/groups/developer"
     provider.userinfo = {"groups": groups, "groups_direct": groups[:-1], developer: groups[:-2], "projects": groups + groups[:50]}
     role, sub = create_role(first, provider), add_person(provider)
-    # The largest claim is kept, since a trust policy asks for it.
+    # The largest claim is kept, because a trust policy refers to it.
     condition = {"Bool": {"conclave:SignIn": "true"}, "ForAnyValue:StringEquals": {f"{provider.host}:projects": groups[0]}}
     first.client(service="iam").update_assume_role_policy(
         RoleName=role.rsplit("/", 1)[1], PolicyDocument=policy(trust_statement(provider, condition)))
@@ -115,7 +117,7 @@ def test_large_unused_claims_are_omitted_and_a_deny_on_one_still_holds(first, pr
         assert outcome(client.get_secret_value, SecretId=secret) == expected, (claim, value)
 
 
-def test_cookies_of_sibling_hosts(first, browser, login):
+def test_sign_in_works_with_large_cookies_from_sibling_hosts(first, browser, login):
     browser.cookies.update({f"sibling{number}": "v" * 4000 for number in range(6)})
     assert browser.open(f"{first.endpoint}/console").status == 200
     assert login.redeem(login.code_of(browser.choose(browser.role_page(login.url(), "alice"), "payments"))).arn.endswith("/alice@example.org")
@@ -127,12 +129,12 @@ def test_cookies_of_sibling_hosts(first, browser, login):
     pytest.param("urn:zitadel:iam:org:project:roles", {"urn:zitadel:iam:org:project:roles": {"payments": {"1": "a.org"}}}, id="Zitadel", marks=LONG),
     pytest.param("https://example.org/groups", {"https://example.org/groups": ["payments"]}, id="dots in a name", marks=LONG),
 ])
-def test_groups_in_nested_and_object_claims(first, provider, claim, claims):
+def test_groups_are_read_from_nested_and_object_claims(first, provider, claim, claims):
     enable(first, provider, "--groups-claim", claim)
     assert PAYMENTS in role_page(first, provider, add_person(provider, **claims)).roles
 
 
-def test_times_with_fractions(first, provider):
+def test_token_timestamps_may_be_fractional(first, provider):
     now = int(time.time())
     provider.claims = {"iat": now - 0.25, "nbf": now - 0.25, "exp": now + 600.5}
     assert PAYMENTS in role_page(first, provider, "alice").roles
@@ -147,7 +149,7 @@ class KeyWithoutID(SigningKey):
 
 @LONG
 @pytest.mark.usefixtures("reconfigured")
-def test_a_single_key_without_kid(first, provider):
+def test_single_signing_key_needs_no_kid(first, provider):
     provider.signer = KeyWithoutID()
     provider.faults["/keys"] = lambda: json_reply({"keys": [provider.signer.jwk]})
     assert check(first)[0] == 0
@@ -155,7 +157,7 @@ def test_a_single_key_without_kid(first, provider):
 
 
 @pytest.mark.parametrize("behaviour", [{"registered_method": "client_secret_post"}, {"decodes_basic": False}], ids=["post", "Basic not decoded"])
-def test_the_client_authenticates_as_the_provider_needs(first, provider, behaviour):
+def test_client_authentication_adapts_to_the_provider(first, provider, behaviour):
     if "registered_method" in behaviour:
         provider.discovery = {"token_endpoint_auth_methods_supported": ["client_secret_basic", "client_secret_post"]}
     vars(provider).update(behaviour)
@@ -186,7 +188,7 @@ def test_enable_warns_if_the_scopes_lack_email(first, provider):
 
 @LONG
 def test_invalid_grant_is_logged_with_its_error_codes(make_node, provider):
-    # The log has one line for each reason in an interval, so the node must not have refused a code before.
+    # Logging is rate-limited per reason, so use a fresh node that has not yet refused a code.
     node = make_node().start()
     enable(node, provider)
     provider.faults["/token"] = lambda: json_reply({"error": "invalid_grant", "error_description": "private text", "error_codes": [53003]}, 400)
@@ -198,7 +200,7 @@ def test_invalid_grant_is_logged_with_its_error_codes(make_node, provider):
 def test_failing_sign_ins_are_a_finding_until_one_succeeds(first, provider, browser):
     assert role_page(first, provider, "alice").roles
     for _ in range(3):
-        assert browser.request(changed(browser.callback_url(Login(first).url(), "alice"), code="invented")).status == 400
+        assert browser.request(with_query(browser.callback_url(Login(first).url(), "alice"), code="invented")).status == 400
     assert not shown(first, "sign-in-failing"), "a stranger must not be able to cause the finding"
     provider.faults["/token"] = lambda: json_reply({"error": "invalid_client"}, 401)
     for _ in range(3):

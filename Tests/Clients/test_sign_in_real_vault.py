@@ -39,7 +39,7 @@ def vault(tmp_path: Path) -> Iterator[Server]:
 
 
 def register_client(vault: Server, node: Node, secret_file: Path) -> SimpleNamespace:
-    """Returns what `enable` and `Browser` need to know of a provider."""
+    """Registers Conclave as a client, and returns the provider attributes that `enable` and `Browser` need."""
     for name, template in SCOPES.items():
         vault.call(f"identity/oidc/scope/{name}", {"template": template})
     vault.call("identity/oidc/client/conclave", {"redirect_uris": [f"{node.endpoint}/v1/callback"], "assignments": ["allow_all"]})
@@ -51,7 +51,7 @@ def register_client(vault: Server, node: Node, secret_file: Path) -> SimpleNames
 
 
 def add_person(vault: Server, name: str) -> tuple[str, str]:
-    """The id of the person's entity, and their Vault token."""
+    """Creates a Vault user, and returns their entity ID and Vault token."""
     vault.call(f"auth/userpass/users/{name}", {"password": "password"})
     login = vault.call(f"auth/userpass/login/{name}", {"password": "password"})["auth"]
     vault.call(f"identity/entity/id/{login['entity_id']}", {"metadata": {"email": f"{name}@example.org"}})
@@ -59,7 +59,8 @@ def add_person(vault: Server, name: str) -> tuple[str, str]:
 
 
 def sign_in(vault: Server, node: Node, provider: SimpleNamespace, token: str) -> Login:
-    """conda-forge's Vault has no web pages, so this calls the API behind the page of the authorization endpoint."""
+    """Signs in through the API behind Vault's authorization page, because conda-forge's build of Vault has no web UI.
+    """
     browser, login = Browser(node, provider), Login(node)
     target = urlsplit(browser.request(login.url()).location)
     assert target.netloc == provider.host
@@ -70,7 +71,7 @@ def sign_in(vault: Server, node: Node, provider: SimpleNamespace, token: str) ->
     return login.redeem(login.code_of(browser.choose(page, "payments")))
 
 
-def test_a_person_signs_in_reads_is_denied_by_group_and_is_ended_by_address(vault: Server, make_node, tmp_path: Path) -> None:
+def test_sign_in_group_deny_and_end_by_email_work_with_vault(vault: Server, make_node, tmp_path: Path) -> None:
     node = make_node(options=audit.AUDITED).start()
     provider = register_client(vault, node, tmp_path / "client-secret")
     vault.call("sys/auth/userpass", {"type": "userpass"})

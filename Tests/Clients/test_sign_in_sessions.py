@@ -1,4 +1,4 @@
-"""Who may sign in to which role, and how sessions end."""
+"""Which roles a person may sign in to, and how sessions end."""
 from __future__ import annotations
 
 import json
@@ -28,7 +28,7 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("signin")
 
-GONE = "UnrecognizedClientException"
+REVOKED = "UnrecognizedClientException"
 EVERYTHING = policy({"Effect": "Allow", "Action": "*", "Resource": "*"})
 
 
@@ -58,7 +58,7 @@ def administer(node: Node, *arguments: object) -> Any:
 
 
 def grant(node: Node, *whom: object, role: str | None = None) -> str:
-    """The name of the role, which may do everything."""
+    """Grants a role (a new one by default), gives it full permissions, and returns its name."""
     role = role or new_name("role-")
     done = administer(node, "grant", "--role", role, *whom)
     assert done.returncode == 0, done.stderr
@@ -66,22 +66,22 @@ def grant(node: Node, *whom: object, role: str | None = None) -> str:
     return role
 
 
-def person(provider: ScriptedProvider, **claims: Any) -> tuple[str, str]:
-    """Subject and address."""
+def new_person(provider: ScriptedProvider, **claims: Any) -> tuple[str, str]:
+    """Adds a person with a verified email address to the provider, and returns their subject and address."""
     sub = new_name("sub-")[:20]
     claims = {"email": f"{sub}@example.org", "email_verified": True, **claims}
     provider.add_person(sub, **claims)
     return sub, claims["email"]
 
 
-def member(node: Node, provider: ScriptedProvider) -> tuple[Login, str, str]:
-    """A session of a new person in a new role; address and role."""
-    sub, email = person(provider)
+def new_session(node: Node, provider: ScriptedProvider) -> tuple[Login, str, str]:
+    """Signs a new person in to a new role. Returns the login, the email address and the role name."""
+    sub, email = new_person(provider)
     role = grant(node, "--email", email)
     return sign_in(node, provider, sub, role), email, role
 
 
-def offered(node: Node, provider: ScriptedProvider, sub: str) -> list[str]:
+def offered_roles(node: Node, provider: ScriptedProvider, sub: str) -> list[str]:
     try:
         return [arn.rsplit("/", 1)[1] for arn in Browser(node, provider).role_page(Login(node).url(), sub).roles]
     except Refused as refused:
@@ -89,7 +89,7 @@ def offered(node: Node, provider: ScriptedProvider, sub: str) -> list[str]:
         return []
 
 
-def renewal(login: Login) -> str:
+def try_renew(login: Login) -> str:
     try:
         login.renew()
     except Refused as refused:
@@ -101,16 +101,18 @@ def sessions(node: Node, *arguments: str) -> list[dict]:
     return audit.told(node, "sign-in", "sessions", *arguments)[0]["sessions"]
 
 
-def trust(node: Node, role: str) -> dict:
+def trust_policy(node: Node, role: str) -> dict:
     return node.client(service="iam").get_role(RoleName=role)["Role"]["AssumeRolePolicyDocument"]
 
 
-def rewrite(node: Node, role: str, *statements: dict) -> None:
+def set_trust(node: Node, role: str, *statements: dict) -> None:
     node.client(service="iam").update_assume_role_policy(RoleName=role, PolicyDocument=policy(*statements))
 
 
-def test_the_five_commands_of_the_manual_lead_to_one_folder(first, provider, tmp_path):
-    """`conclave login` stands in for the AWS CLI 2, which test_aws_login.py runs. The client's secret comes from standard input."""
+def test_manual_quick_start_grants_access_to_one_folder(first, provider, tmp_path):
+    """`conclave login` replaces AWS CLI 2 here; test_aws_login.py runs the real CLI. The client secret is read from
+    stdin.
+    """
     screen = (REPOSITORY / "docs/run/sign-in.md").read_text().split("\n- [")[0]
     on_node, as_administrator, as_person = map(textwrap.dedent, re.findall(r"(?:^    .*\n)+", screen, flags=re.M))
     on_node = on_node.replace("https://login.example.org", provider.url).replace("https://conclave.example.org:8443", first.endpoint)
@@ -127,14 +129,14 @@ def test_the_five_commands_of_the_manual_lead_to_one_folder(first, provider, tmp
     assert "AWS_CA_BUNDLE" not in laptop.environment
     laptop.config.parent.mkdir()
     laptop.config.write_text((tmp_path / "conclave-profile.ini").read_text())
-    laptop.login(person(provider, groups=["payments"])[0], *as_person.removeprefix("aws login ").split())
+    laptop.login(new_person(provider, groups=["payments"])[0], *as_person.removeprefix("aws login ").split())
     names, client = ["prod/payments/db", "prod/billing/db"], first.client(**laptop.credentials())
     for name in names:
         first.client().create_secret(Name=name, SecretString="x")
     assert [outcome(client.get_secret_value, SecretId=name) for name in names] == ["ok", "AccessDeniedException"]
 
 
-def test_groups_verified_addresses_and_second_factors_choose_the_roles(first, provider):
+def test_groups_verified_email_and_mfa_determine_the_offered_roles(first, provider):
     group, domain = "team ${aws:userid} <b>", "roles.example.org"
     by_group, by_domain = grant(first, "--group", group), grant(first, "--domain", domain.upper())
     by_email, by_factor = grant(first, "--email", f"Ann@{domain}"), grant(first, "--group", group, "--require-mfa")
@@ -145,30 +147,30 @@ def test_groups_verified_addresses_and_second_factors_choose_the_roles(first, pr
         ({"email": f"ann@{domain}", "email_verified": False, "domain": domain}, set()),
         ({"email": f"ann@sub.{domain}"}, set()),
     ]:
-        assert set(offered(first, provider, person(provider, **claims)[0])) == roles, claims
+        assert set(offered_roles(first, provider, new_person(provider, **claims)[0])) == roles, claims
     assert "second factor" in refusal(administer(first, "grant", "--group", group, "--role", by_factor))
     for claims in ({"groups": [{"name": "contractors"}]}, {"_claim_names": {"groups": "src1"}}):
         with pytest.raises(Refused, match="as a list of names"):
-            sign_in(first, provider, person(provider, email=f"ann@{domain}", **claims)[0], by_email)
+            sign_in(first, provider, new_person(provider, email=f"ann@{domain}", **claims)[0], by_email)
 
 
-def test_a_chain_of_roles_gains_no_time_and_meets_a_deny_of_the_source_identity(first, provider):
-    login, email, role = member(first, provider)
-    arn, (own,) = f"arn:aws:iam::{ACCOUNT}:role/{role}", trust(first, role)["Statement"]
+def test_role_chaining_keeps_the_expiry_and_honours_a_deny_on_source_identity(first, provider):
+    login, email, role = new_session(first, provider)
+    arn, (own,) = f"arn:aws:iam::{ACCOUNT}:role/{role}", trust_policy(first, role)["Statement"]
     chain = {"Effect": "Allow", "Principal": {"AWS": ACCOUNT}, "Action": "sts:AssumeRole"}
-    rewrite(first, role, own, chain)
+    set_trust(first, role, own, chain)
     link = login.client("sts").assume_role(RoleArn=arn, RoleSessionName="one", DurationSeconds=900)["Credentials"]
     assert as_somebody(first, link, "sts").assume_role(RoleArn=arn, RoleSessionName="two")["Credentials"]["Expiration"] == link["Expiration"]
     for name, expected in ((email, "ok"), ("somebody@example.org", "AccessDenied")):
         deny = {**chain, "Effect": "Deny", "Action": "sts:SetSourceIdentity", "Condition": {"StringNotEquals": {"sts:SourceIdentity": name}}}
-        rewrite(first, role, own, {**chain, "Action": ["sts:AssumeRole", "sts:SetSourceIdentity"]}, deny)
+        set_trust(first, role, own, {**chain, "Action": ["sts:AssumeRole", "sts:SetSourceIdentity"]}, deny)
         assert outcome(login.client("sts").assume_role, RoleArn=arn, RoleSessionName="three") == expected
 
 
-def test_an_allow_needs_the_key_of_the_flow_and_every_deny_counts(first, provider):
+def test_allow_needs_the_sign_in_condition_key_but_any_deny_applies(first, provider):
     group = new_name("group-")
-    role, (sub, _) = grant(first, "--group", group), person(provider, groups=[group, "contractors"], **{"conclave:SignIn": True})
-    (allow,) = trust(first, role)["Statement"]
+    role, (sub, _) = grant(first, "--group", group), new_person(provider, groups=[group, "contractors"], **{"conclave:SignIn": True})
+    (allow,) = trust_policy(first, role)["Statement"]
     issuer = allow["Principal"]["Federated"].split("/", 1)[1]
     first.client(service="iam").create_open_id_connect_provider(Url=provider.url, ClientIDList=[provider.client_id])
 
@@ -177,54 +179,54 @@ def test_an_allow_needs_the_key_of_the_flow_and_every_deny_counts(first, provide
             first.client(service="sts").assume_role_with_web_identity, RoleArn=f"arn:aws:iam::{ACCOUNT}:role/{role}", RoleSessionName="ann",
             WebIdentityToken=provider.id_token(sub))
 
-    assert (offered(first, provider, sub), with_token()) == ([role], "AccessDenied")
-    rewrite(first, role, {**allow, "Condition": {"ForAnyValue:StringEquals": {f"{issuer}:groups": group}}})
-    assert (offered(first, provider, sub), with_token()) == ([], "ok")
-    rewrite(first, role, allow, {**allow, "Effect": "Deny", "Condition": {"ForAnyValue:StringEquals": {f"{issuer}:groups": "contractors"}}})
-    assert offered(first, provider, sub) == []
+    assert (offered_roles(first, provider, sub), with_token()) == ([role], "AccessDenied")
+    set_trust(first, role, {**allow, "Condition": {"ForAnyValue:StringEquals": {f"{issuer}:groups": group}}})
+    assert (offered_roles(first, provider, sub), with_token()) == ([], "ok")
+    set_trust(first, role, allow, {**allow, "Effect": "Deny", "Condition": {"ForAnyValue:StringEquals": {f"{issuer}:groups": "contractors"}}})
+    assert offered_roles(first, provider, sub) == []
 
-    rewrite(first, role, {**allow, "Condition": {"Bool": {"conclave:SignIn": "true"}}})
+    set_trust(first, role, {**allow, "Condition": {"Bool": {"conclave:SignIn": "true"}}})
     arn = wait_for_finding(first, "role-open", f"arn:aws:iam::{ACCOUNT}:role/{role}")["subject"]
-    rewrite(first, role, allow)
+    set_trust(first, role, allow)
     wait_for(lambda: not shown(first, "role-open", arn), 30, "a grant to a group to be no finding", every=0.5)
 
 
-def test_a_group_may_have_a_name_in_any_script(first):
+def test_group_names_may_be_non_ascii(first):
     group = "支払い-é-😀"
     role = grant(first, "--group", group)
-    assert group in json.dumps(trust(first, role), ensure_ascii=False)
+    assert group in json.dumps(trust_policy(first, role), ensure_ascii=False)
     assert json.loads(administer(first, "grant", "--group", group, "--role", role, "--format", "json").stdout)["changed"] is False
     assert administer(first, "revoke", "--group", group, "--role", role).returncode == 0
-    assert group not in json.dumps(trust(first, role), ensure_ascii=False)
+    assert group not in json.dumps(trust_policy(first, role), ensure_ascii=False)
 
 
-def test_grant_and_revoke_touch_only_their_statement_and_a_renewal_asks_again(first, provider):
-    login, email, role = member(first, provider)
+def test_grant_and_revoke_edit_only_their_statement_and_renewal_reauthorizes(first, provider):
+    login, email, role = new_session(first, provider)
     other = {"Effect": "Allow", "Principal": {"AWS": f"arn:aws:iam::{ACCOUNT}:root"}, "Action": "sts:AssumeRole"}
-    (own,) = trust(first, role)["Statement"]
+    (own,) = trust_policy(first, role)["Statement"]
     assert json.loads(administer(first, "grant", "--email", email, "--role", role, "--format", "json").stdout)["changed"] is False
     assert len(json.loads(administer(first, "grant", "--group", "g", "--role", role, "--print").stdout)["Statement"]) == 2
-    assert (renewal(login), login.answer["expiresIn"]) == ("ok", 900)
+    assert (try_renew(login), login.answer["expiresIn"]) == ("ok", 900)
 
     assert administer(first, "revoke", "--email", email, "--role", role).returncode == 0
-    assert renewal(login) == "INSUFFICIENT_PERMISSIONS"
+    assert try_renew(login) == "INSUFFICIENT_PERMISSIONS"
     assert "no such grant" in refusal(administer(first, "revoke", "--email", email, "--role", role))
     grant(first, "--email", email, role=role)
-    assert (trust(first, role)["Statement"], renewal(login)) == ([own], "ok")
+    assert (trust_policy(first, role)["Statement"], try_renew(login)) == ([own], "ok")
 
-    rewrite(first, role, other, {**own, "Sid": "ByTerraform", "Action": [own["Action"]]})
+    set_trust(first, role, other, {**own, "Sid": "ByTerraform", "Action": [own["Action"]]})
     assert administer(first, "revoke", "--email", email, "--role", role).returncode == 0
-    assert trust(first, role)["Statement"] == [other]
+    assert trust_policy(first, role)["Statement"] == [other]
 
     iam = first.client(service="iam")
     iam.delete_role_policy(RoleName=role, PolicyName="all")
     iam.delete_role(RoleName=role)
     grant(first, "--email", email, role=role)
-    assert renewal(login) == "INSUFFICIENT_PERMISSIONS", "a new role of that name does not continue the session"
+    assert try_renew(login) == "INSUFFICIENT_PERMISSIONS", "a new role of that name does not continue the session"
 
 
-def test_end_stops_a_person_on_every_node_with_derived_sessions_and_the_trail_names_them(cluster, first, provider):
-    (login, email, role), (bystander, _, _) = member(first, provider), member(first, provider)
+def test_end_revokes_own_and_derived_sessions_on_every_node_and_audit_names_the_person(cluster, first, provider):
+    (login, email, role), (bystander, _, _) = new_session(first, provider), new_session(first, provider)
     owner, secret = neighbour(first), new_name()
     iam = as_somebody(first, owner.credentials, "iam")
     statement = {"Effect": "Allow", "Principal": {"AWS": ACCOUNT}, "Action": "sts:AssumeRole"}
@@ -250,13 +252,13 @@ def test_end_stops_a_person_on_every_node_with_derived_sessions_and_the_trail_na
     assert audit.told(cluster.nodes[1], "sign-in", "end", email.upper()) == [{"ended_sessions": 1, "other_regions": [], "people": [email]}]
     for client in clients:
         client.meta.events.register("before-sign", lambda request, **_: request.headers.add_header("x-conclave-consistency", "stale"))
-    assert reads() == {GONE}
-    assert outcome(login.client().put_secret_value, SecretId=secret, SecretString="y") == GONE
+    assert reads() == {REVOKED}
+    assert outcome(login.client().put_secret_value, SecretId=secret, SecretString="y") == REVOKED
     assert outcome(login.client("sts").assume_role, RoleArn=far, RoleSessionName="again") == "InvalidClientTokenId"
-    assert (renewal(login), sessions(first, email)) == ("TOKEN_EXPIRED", [])
+    assert (try_renew(login), sessions(first, email)) == ("TOKEN_EXPIRED", [])
     with pytest.raises(Refused, match="Sign in again"):
         browser.choose(page)
-    assert (outcome(bystander.client().get_secret_value, SecretId=secret), renewal(bystander)) == ("ok", "ok")
+    assert (outcome(bystander.client().get_secret_value, SecretId=secret), try_renew(bystander)) == ("ok", "ok")
 
     identities = [record["userIdentity"] for record in audit.records(first, "--principal", email, "--action", "GetSecretValue", "--outcome", "ok")]
     assert len(identities) == 18 and {identity["sessionContext"]["sourceIdentity"] for identity in identities} == {email}
@@ -264,28 +266,28 @@ def test_end_stops_a_person_on_every_node_with_derived_sessions_and_the_trail_na
     assert len(audit.records(first, "--principal", email, "--action", "SignIn", "--outcome", "ok")) == 1
 
 
-def test_an_account_ends_sessions_in_its_own_roles_only(cluster, first, provider):
-    sub, email = person(provider)
+def test_account_ends_sessions_only_in_its_own_roles(cluster, first, provider):
+    sub, email = new_person(provider)
     role, owner = grant(first, "--email", email), neighbour(first)
     remote = {"AWS_ACCESS_KEY_ID": owner.credentials["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": owner.credentials["SecretAccessKey"]}
     assert conclave("sign-in", "grant", "--email", email, "--role", "far", **{**first.client_environment(), **remote}).returncode == 0
-    own, abroad, (bystander, _, _) = sign_in(first, provider, sub, role), sign_in(first, provider, sub, "far"), member(first, provider)
+    own, foreign, (bystander, _, _) = sign_in(first, provider, sub, role), sign_in(first, provider, sub, "far"), new_session(first, provider)
     browser = Browser(first, provider)
     page = browser.role_page(Login(first).url(), sub)
     assert ask(first, "EndSignInSessions").json["__type"] == "ValidationException"
     assert call(first, "EndSignInSessions", Subject=email) == {"EndedSessions": 0}
     assert call(cluster.nodes[1], "EndSignInSessions", Subject=sub) == {"EndedSessions": 1}
-    assert {outcome(own.client(node=node).list_secrets) for node in cluster.nodes} == {GONE}
-    assert [renewal(login) for login in (own, abroad, bystander)] == ["TOKEN_EXPIRED", "ok", "ok"]
+    assert {outcome(own.client(node=node).list_secrets) for node in cluster.nodes} == {REVOKED}
+    assert [try_renew(login) for login in (own, foreign, bystander)] == ["TOKEN_EXPIRED", "ok", "ok"]
     with pytest.raises(Refused, match="Sign in again"):
         browser.choose(page, role)
     assert call(first, "EndSignInSessions", Subject=sub) == {"EndedSessions": 0}
     assert sum(f'"person": "{email}"' in json.dumps(record) for record in audit.records(first, "--action", "EndSignInSessions")) == 1
-    assert renewal(sign_in(first, provider, sub, role)) == "ok"
+    assert try_renew(sign_in(first, provider, sub, role)) == "ok"
 
 
-def test_every_record_of_a_session_names_the_person(first, provider):
-    login, email, _ = member(first, provider)
+def test_every_audit_record_of_a_session_names_the_person(first, provider):
+    login, email, _ = new_session(first, provider)
     key, secret = make_key(first), new_name()
     login.client().create_secret(Name=secret, SecretString="x", KmsKeyId=key)
     login.client().batch_get_secret_value(SecretIdList=[secret])
@@ -302,21 +304,21 @@ def test_every_record_of_a_session_names_the_person(first, provider):
     assert len(own) >= 6 and all(record in named and record["userIdentity"]["sessionContext"]["sourceIdentity"] == email for record in own)
 
 
-def test_policies_see_the_second_factor(first, provider):
+def test_policies_can_require_mfa(first, provider):
     group, secret = new_name("group-"), new_name()
     role = grant(first, "--group", group)
     first.client().create_secret(Name=secret, SecretString="x")
     deny = {"Effect": "Deny", "Action": "*", "Resource": "*", "Condition": {"Bool": {"aws:MultiFactorAuthPresent": "false"}}}
     first.client(service="iam").put_role_policy(RoleName=role, PolicyName="factor", PolicyDocument=policy(deny))
-    logins = [sign_in(first, provider, person(provider, groups=[group], amr=[method])[0], role) for method in ("otp", "pwd")]
+    logins = [sign_in(first, provider, new_person(provider, groups=[group], amr=[method])[0], role) for method in ("otp", "pwd")]
     assert [outcome(login.client().get_secret_value, SecretId=secret) for login in logins] == ["ok", "AccessDeniedException"]
     records = audit.records(first, "--secret", secret, "--action", "GetSecretValue")
     assert sorted(record["userIdentity"]["sessionContext"]["attributes"]["mfaAuthenticated"] for record in records) == ["false", "true"]
 
 
-def test_explain_and_who_can_read_the_trust_policy(first, provider):
+def test_explain_and_who_can_evaluate_the_trust_policy(first, provider):
     group, secret = new_name("group-"), new_name()
-    role, (sub, email) = grant(first, "--group", group), person(provider, groups=[group])
+    role, (sub, email) = grant(first, "--group", group), new_person(provider, groups=[group])
 
     def explain(*more: str) -> dict:
         return audit.told(first, "access", "explain", "--principal", email, "--action", "sign-in", "--resource", role, *more)[0]
@@ -332,8 +334,8 @@ def test_explain_and_who_can_read_the_trust_policy(first, provider):
     assert "conclave:SignIn is true" in text and f":groups is {group}" in text
 
 
-def test_a_typo_ends_no_session(first, provider):
-    login, email, _ = member(first, provider)
+def test_mistyped_issuer_or_name_ends_no_session(first, provider):
+    login, email, _ = new_session(first, provider)
     for issuer, words in [(f"{provider.url}/typo", "status 404; check --issuer"), (f"{provider.url}/", "exactly that as --issuer")]:
         with pytest.raises(AssertionError, match=f"{words}.*--force"):
             enable(first, provider, "--issuer", issuer)
@@ -341,16 +343,16 @@ def test_a_typo_ends_no_session(first, provider):
     typo = email.replace("example", "exmple")
     assert audit.told(first, "sign-in", "end", typo) == [{"ended_sessions": 0, "other_regions": [], "people": [], "similar_names": [email]}]
     assert f"Did you mean {email}?" in conclave("sign-in", "end", typo, "--data-dir", first.data).stdout
-    assert renewal(login) == "ok"
+    assert try_renew(login) == "ok"
 
 
-def test_grants_for_an_earlier_issuer_are_named_replaced_and_revoked(first, provider):
+def test_grants_for_a_previous_issuer_are_reported_replaced_and_revoked(first, provider):
     def checked() -> dict:
         return {(one["name"], one["result"]): one["detail"] for one in json.loads(audit.run(first, "sign-in", "check").stdout)["checks"]}
 
     group = new_name("group-")
-    role, (sub, email) = grant(first, "--group", group), person(provider, groups=[group])
-    own = trust(first, role)["Statement"]
+    role, (sub, email) = grant(first, "--group", group), new_person(provider, groups=[group])
+    own = trust_policy(first, role)["Statement"]
     try:
         done = conclave(
             "sign-in", "enable", "--data-dir", first.data, "--issuer", f"{provider.url}/old", "--client-id", "c", "--public-client",
@@ -359,17 +361,17 @@ def test_grants_for_an_earlier_issuer_are_named_replaced_and_revoked(first, prov
         checks = checked()
         assert checks["discovery", "failed"].endswith("check --issuer") and ("roles", "ok") not in checks
         grant(first, "--group", group, role=role)
-        (stale,) = trust(first, role)["Statement"]
+        (stale,) = trust_policy(first, role)["Statement"]
     finally:
         enable(first, provider, "--mfa-amr", "otp")
-    assert f"role/{role} ({provider.host}/old)" in checked()["roles", "warning"] and offered(first, provider, sub) == []
+    assert f"role/{role} ({provider.host}/old)" in checked()["roles", "warning"] and offered_roles(first, provider, sub) == []
     (answer,) = audit.told(first, "access", "explain", "--principal", email, "--action", "SignIn", "--resource", role)
     assert f"{provider.host}/old" in answer["changes"][0]
     grant(first, "--group", group, role=role)
-    assert trust(first, role)["Statement"] == own and ("roles", "warning") not in checked()
-    rewrite(first, role, stale, *own)
+    assert trust_policy(first, role)["Statement"] == own and ("roles", "warning") not in checked()
+    set_trust(first, role, stale, *own)
     assert administer(first, "revoke", "--group", group, "--role", role).stderr == ""
-    assert [statement["Effect"] for statement in trust(first, role)["Statement"]] == ["Deny"]
+    assert [statement["Effect"] for statement in trust_policy(first, role)["Statement"]] == ["Deny"]
 
 
 @pytest.mark.parametrize("flag, text", [
@@ -384,30 +386,30 @@ def test_bad_settings_are_refused_and_change_nothing(first, provider, flag, text
 
 
 @LONG
-def test_sessions_and_the_client_secret_outlast_new_keys_but_not_the_limit_or_disable(cluster, first, provider):
-    login, email, role = member(first, provider)
+def test_sessions_and_client_secret_survive_key_rotation_but_sessions_end_on_limit_or_disable(cluster, first, provider):
+    login, email, role = new_session(first, provider)
     assert conclave("operator", "rotate-keys", "--data-dir", first.data).returncode == 0
     sub = sessions(first, email)[0]["subject"]
-    assert renewal(login) == "ok"
+    assert try_renew(login) == "ok"
     try:
         enable(first, provider, "--session-limit", "3s")
         short = sign_in(first, provider, sub, role)
         assert short.answer["expiresIn"] <= 3
-        wait_for(lambda: renewal(short) == "TOKEN_EXPIRED", 15, "the session limit", every=0.5)
-        assert "Expired" in outcome(short.client().list_secrets) and renewal(login) == "ok"
+        wait_for(lambda: try_renew(short) == "TOKEN_EXPIRED", 15, "the session limit", every=0.5)
+        assert "Expired" in outcome(short.client().list_secrets) and try_renew(login) == "ok"
         assert audit.told(first, "sign-in", "disable")[0]["ended_sessions"] >= 1
     finally:
         enable(first, provider, "--mfa-amr", "otp")
-    assert (outcome(login.client().list_secrets), renewal(login)) == (GONE, "TOKEN_EXPIRED")
+    assert (outcome(login.client().list_secrets), try_renew(login)) == (REVOKED, "TOKEN_EXPIRED")
     last = sign_in(first, provider, sub, role)
     assert conclave("operator", "rotate-keys", "--end-sessions", "--data-dir", first.data).returncode == 0
-    assert (outcome(last.client().list_secrets), renewal(last), sessions(first)) == (GONE, "TOKEN_EXPIRED", [])
+    assert (outcome(last.client().list_secrets), try_renew(last), sessions(first)) == (REVOKED, "TOKEN_EXPIRED", [])
     secret = provider.secret_file.read_bytes().strip()
     assert not [file for file in cluster.directory.rglob("*") if file.is_file() and secret in file.read_bytes()]
 
 
 @LONG
-def test_a_following_region_signs_people_in_without_its_home_and_a_restore_revives_nobody(tmp_path, provider):
+def test_follower_region_signs_in_without_the_home_region_and_restore_revives_no_session(tmp_path, provider):
     regions = Regions(tmp_path)
     try:
         home, away = regions.home, regions.away
@@ -415,11 +417,11 @@ def test_a_following_region_signs_people_in_without_its_home_and_a_restore_reviv
         regions.operate(home, "accounts", "share", AWAY)
         for node in regions.nodes:
             enable(node, provider)
-        at_home, email, role = member(home, provider)
+        at_home, email, role = new_session(home, provider)
         sub = sessions(home)[0]["subject"]
         wait_for(lambda: outcome(away.client(service="iam").get_role_policy, RoleName=role, PolicyName="all") == "ok", ARRIVES_SECONDS, "the role")
         assert f"on a node of: {AWAY}" in conclave("sign-in", "end", email, "--data-dir", home.data).stdout
-        assert renewal(at_home) == "TOKEN_EXPIRED"
+        assert try_renew(at_home) == "TOKEN_EXPIRED"
         home.kill()
 
         login = sign_in(away, provider, sub, role)
@@ -427,13 +429,13 @@ def test_a_following_region_signs_people_in_without_its_home_and_a_restore_reviv
         assert conclave("operator", "snapshot", "save", tmp_path / "snapshot", "--data-dir", away.data).returncode == 0
         assert audit.told(away, "sign-in", "end", sub) == [{"ended_sessions": 1, "other_regions": [HOME], "people": [email]}]
         regions.restore(away, tmp_path / "snapshot")
-        assert (outcome(login.client().list_secrets), renewal(login), sessions(away)) == (GONE, "TOKEN_EXPIRED", [])
+        assert (outcome(login.client().list_secrets), try_renew(login), sessions(away)) == (REVOKED, "TOKEN_EXPIRED", [])
         assert outcome(sign_in(away, provider, sub, role).client().list_secrets) == "ok"
     finally:
         regions.end()
 
 
-def test_enable_waits_for_the_upgrade(make_node, provider):
+def test_enable_is_refused_until_the_upgrade_is_activated(make_node, provider):
     node = make_node(binary=previous("--0.8"))
     assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.start().data).returncode == 0
     node.stop()

@@ -1,5 +1,5 @@
-"""Codes, proofs and renewals at the token endpoint; the limits on strangers; and what the audit trail keeps."""
-# Tests name the imported fixtures as arguments.
+"""Codes, DPoP proofs and renewals at the token endpoint; rate limits on unauthenticated requests; and audit records."""
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
 # ruff: noqa: F811
 from __future__ import annotations
 
@@ -32,7 +32,6 @@ from support.sign_in_flow import (  # noqa: F401
     ADDRESSES,
     assert_refused,
     browser,
-    changed,
     cluster,
     code,
     error_of,
@@ -42,6 +41,7 @@ from support.sign_in_flow import (  # noqa: F401
     login,
     provider,
     scripted,
+    with_query,
 )
 from support.waiting import wait_for
 
@@ -98,7 +98,7 @@ def test_another_server_cannot_replay_a_renewal(first: Node, login: Login, code:
         assert send(f"{first.endpoint}/v1/token", first.tls_context(), json.dumps(members), headers).status == status
 
 
-def test_one_page_gives_one_role(browser: Browser, login: Login) -> None:
+def test_role_page_can_be_redeemed_only_once(browser: Browser, login: Login) -> None:
     page = browser.role_page(login.url(), "alice")
     code, again = (login.code_of(browser.choose(page, "reports")) for _ in ("click", "double click"))
     action, fields = page.form
@@ -110,7 +110,7 @@ def test_one_page_gives_one_role(browser: Browser, login: Login) -> None:
 
 
 @pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
-def test_code_page_state_and_session_expire(make_node: Any, provider: ScriptedProvider) -> None:
+def test_code_role_page_state_and_session_all_expire(make_node: Any, provider: ScriptedProvider) -> None:
     node = make_node()
     clock = Clock(node.directory / "clock")
     enable(node.start(environment=clock.environment(), through=["env"]), provider)
@@ -120,7 +120,7 @@ def test_code_page_state_and_session_expire(make_node: Any, provider: ScriptedPr
     page, callback = browser.role_page(login.url(), "alice"), browser.callback_url(login.url(), "alice")
 
     def proof_after(minutes: int, client: Login) -> str:
-        """Moves the node's clock that far ahead."""
+        """Sets the node's clock `minutes` ahead of real time, and returns a proof issued at that time."""
         then = int(time.time()) + minutes * 60
         clock.jump(minutes * 60)
         wait_for(lambda: parsedate_to_datetime(node.call("GetRandomPassword", {}).headers["date"]).timestamp() >= then, 30, "the jump", every=0.1)
@@ -135,30 +135,30 @@ def test_code_page_state_and_session_expire(make_node: Any, provider: ScriptedPr
     assert error_of(session.renew, proof=proof_after(12 * 60 + 1, session)) == (401, "TOKEN_EXPIRED")
 
 
-# -- Strangers, and the record
+# -- Unauthenticated requests and audit records
 
 
 @LONG
-def test_strangers_store_nothing_and_keep_nobody_out(cluster: Cluster, first: Node, provider: ScriptedProvider, browser: Browser) -> None:
+def test_failed_sign_ins_store_nothing_and_block_nobody(cluster: Cluster, first: Node, provider: ScriptedProvider, browser: Browser) -> None:
     assert browser.role_page(Login(first).url(), "alice").roles
-    stranger = Browser(first, provider, source=browser.source)
-    url = changed(stranger.callback_url(Login(first).url(), "nobody"), code="invented")
+    attacker = Browser(first, provider, source=browser.source)
+    url = with_query(attacker.callback_url(Login(first).url(), "nobody"), code="invented")
     calls, began, index = sum(provider.calls.values()), time.monotonic(), last_index(cluster)
-    statuses = [stranger.request(url).status for _ in range(60)]
+    statuses = [attacker.request(url).status for _ in range(60)]
     seconds = time.monotonic() - began
     assert set(statuses) == {400, 429} and sum(provider.calls.values()) - calls <= 11 + seconds
-    # The audit trail anchors itself in the log now and then.
+    # The log may still grow a little, because the audit trail periodically writes anchors to it.
     assert last_index(cluster) - index <= 3 + 3 * seconds
 
-    # Somebody new at another address, and somebody known at the stranger's.
+    # Neither a new browser at another address nor a known browser at the attacker's address is throttled.
     for other in [Browser(first, provider, source=next(ADDRESSES)), browser]:
         for _ in range(12):
-            stranger.request(url)
+            attacker.request(url)
             assert other.role_page(Login(first).url(), "alice").roles
     assert audit.metrics(first)['conclave_sign_in_refusals_total{reason="too_many_attempts"}'] >= statuses.count(429)
 
 
-def test_sign_ins_and_refusals_are_on_record_without_tokens(cluster: Cluster, first: Node, provider: ScriptedProvider, browser: Browser) -> None:
+def test_sign_ins_and_refusals_are_audited_without_tokens(cluster: Cluster, first: Node, provider: ScriptedProvider, browser: Browser) -> None:
     name, login = new_name("p-")[:20], Login(first)
     provider.add_person(name, groups=["payments"])
     code = login.code_of(browser.choose(browser.role_page(login.url(), name)))

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from support.cluster import Cluster
-from support.contents import everything
+from support.contents import all_secrets
 from support.disk import small_file_system
 from support.marks import LONG
 from support.node import MARKER, Node, new_name, new_value, plain_environment
@@ -68,7 +68,7 @@ def another_machine(tmp_path):
 
 def test_saved_while_it_serves_and_restored_on_another_machine(own_node, another_machine, tmp_path):
     fill(own_node.client())
-    expected = everything(own_node.client())
+    expected = all_secrets(own_node.client())
     acknowledged, is_over = [], threading.Event()
 
     def write() -> None:
@@ -92,7 +92,7 @@ def test_saved_while_it_serves_and_restored_on_another_machine(own_node, another
     node.start()
     # The access key, and the authority that clients trust, are the old ones.
     client = node.client(verify=str(authority))
-    assert everything(client) == expected
+    assert all_secrets(client) == expected
     for name in acknowledged[:before]:
         client.describe_secret(SecretId=name)
     client.restore_secret(SecretId="plain/3")

@@ -1,4 +1,6 @@
-"""`conclave status`, and the findings on nodes, disks and certificates. Each fault is real, and ends when the advice is followed."""
+"""`conclave status` and its findings on nodes, disks and certificates. Tests cause each fault for real, and clear it by
+following the advice.
+"""
 from __future__ import annotations
 
 import json
@@ -28,19 +30,19 @@ from support.node import REPOSITORY, Node, executable, plain_environment
 from support.operator import conclave
 from support.parameters import User, statement
 from support.relay import relay
-from support.seals import operator, said, wait_until
+from support.seals import operator, stdout_of, wait_until
 from support.waiting import wait_for
 from test_wrong_clock import jump, launch
 
 pytestmark = pytest.mark.about("kernel")
 
-# Longer than a node may lag, and than the grace period of that finding.
+# Longer than the permitted lag of a node, and longer than the grace period of the lag finding.
 LOAD_SECONDS = 16
 
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    """Only a long run waits for the real grace periods."""
+    """Uses shortened grace periods, except in a long run."""
     made = Cluster(tmp_path_factory.mktemp("cluster"), options=WATCHED if IS_LONG else WATCHED + SHORT)
     try:
         yield made.start()
@@ -50,8 +52,10 @@ def cluster(tmp_path_factory):
 
 @pytest.fixture(scope="module", autouse=IS_LONG)
 def stranded(tmp_path_factory):
-    """A node that has joined another cluster, whose leader cannot reach it; that cluster; a list that cuts the link while it is not empty.
-    Its grace period passes during other tests."""
+    """Yields a node that has joined a separate cluster whose leader cannot reach it, that cluster, and a list.
+
+    The link to the node is cut while the list is non-empty. The finding's grace period elapses while other tests run.
+    """
     other = Cluster(tmp_path_factory.mktemp("other"), options=WATCHED)
     (port,), cuts = free_ports(1), ["cut"]
     node = Node(other.directory / "stranded", peer_address=f"127.0.0.1:{port}", options=WATCHED, log_level="info")
@@ -66,20 +70,20 @@ def stranded(tmp_path_factory):
             other.end()
 
 
-def on_a_terminal(*arguments: object, **environment: str) -> str:
-    ours, theirs = os.openpty()
-    with open(ours, "rb", buffering=0) as screen:
-        subprocess.run([executable(), *map(str, arguments)], env=plain_environment(**environment), stdout=theirs, timeout=60)
-        os.close(theirs)
-        shown = b""
+def run_in_terminal(*arguments: object, **environment: str) -> str:
+    controller, terminal = os.openpty()
+    with open(controller, "rb", buffering=0) as screen:
+        subprocess.run([executable(), *map(str, arguments)], env=plain_environment(**environment), stdout=terminal, timeout=60)
+        os.close(terminal)
+        output = b""
         with suppress(OSError):
             while chunk := screen.read(4096):
-                shown += chunk
-    return shown.decode()
+                output += chunk
+    return output.decode()
 
 
 @LONG
-def test_a_cluster_that_has_just_started_and_is_busy_shows_no_warning(cluster):
+def test_new_cluster_under_load_shows_no_warning(cluster):
     load, end = Load(cluster), time.monotonic() + LOAD_SECONDS
     try:
         while time.monotonic() < end:
@@ -93,21 +97,21 @@ def test_a_cluster_that_has_just_started_and_is_busy_shows_no_warning(cluster):
 
 
 @LONG
-def test_status_words_have_colour_on_a_terminal_only(cluster):
+def test_status_uses_colour_only_on_a_terminal(cluster):
     where = ("--data-dir", cluster.nodes[0].data)
-    assert "\x1b[32mNothing is wrong\x1b[0m" in on_a_terminal("status", *where, TERM="xterm", NO_COLOR="")
-    assert "\x1b[32mleader\x1b[0m" in on_a_terminal("cluster", "status", *where, TERM="xterm", NO_COLOR="")
-    assert "\x1b" not in on_a_terminal("status", *where, TERM="xterm", NO_COLOR="1") + conclave("status", *where, TERM="xterm").stdout
+    assert "\x1b[32mNothing is wrong\x1b[0m" in run_in_terminal("status", *where, TERM="xterm", NO_COLOR="")
+    assert "\x1b[32mleader\x1b[0m" in run_in_terminal("cluster", "status", *where, TERM="xterm", NO_COLOR="")
+    assert "\x1b" not in run_in_terminal("status", *where, TERM="xterm", NO_COLOR="1") + conclave("status", *where, TERM="xterm").stdout
 
 
-def test_no_answer_and_a_wrong_command_line_have_their_own_exit_statuses(tmp_path):
-    nobody, forgotten = conclave("status", "--data-dir", tmp_path), conclave("status")
-    assert (nobody.returncode, nobody.stdout) == (3, "") and "holds no node" in nobody.stderr and "start it" not in nobody.stderr
-    assert (forgotten.returncode, forgotten.stdout) == (64, "") and "--data-dir" in forgotten.stderr
+def test_missing_node_and_usage_error_have_distinct_exit_statuses(tmp_path):
+    no_node, no_flag = conclave("status", "--data-dir", tmp_path), conclave("status")
+    assert (no_node.returncode, no_node.stdout) == (3, "") and "holds no node" in no_node.stderr and "start it" not in no_node.stderr
+    assert (no_flag.returncode, no_flag.stdout) == (64, "") and "--data-dir" in no_flag.stderr
 
 
 @LONG
-def test_a_node_that_cannot_catch_up_is_not_called_well(stranded):
+def test_node_that_cannot_catch_up_gets_a_warning(stranded):
     node, _, cuts = stranded
     wait_for((node.data / "ops-address").exists, 30, "the node to have joined")
     assert wait_for_finding(node, "node-starting", "node 2")["severity"] == "warning"
@@ -116,7 +120,7 @@ def test_a_node_that_cannot_catch_up_is_not_called_well(stranded):
 
 
 @LONG
-def test_a_node_that_the_others_cannot_reach_lags_and_cannot_help_to_elect_a_leader(stranded):
+def test_unreachable_node_reports_lag_and_no_leader(stranded):
     node, other, cuts = stranded
     cuts.clear()
     first, third = other.nodes[0], other.join()
@@ -134,7 +138,7 @@ def test_a_node_that_the_others_cannot_reach_lags_and_cannot_help_to_elect_a_lea
     wait_for_no_finding(node, "node-lagging")
 
 
-def test_a_node_that_hangs_is_reported_at_once_and_holds_nobody_up(cluster):
+def test_hung_node_is_reported_at_once_without_blocking_status(cluster):
     leader, (frozen, _) = cluster.leader_and_others()
     subject = f"node {cluster.number(frozen)}"
     frozen.process.send_signal(signal.SIGSTOP)
@@ -145,7 +149,7 @@ def test_a_node_that_hangs_is_reported_at_once_and_holds_nobody_up(cluster):
     wait_for(lambda: not findings.warnings(leader), 30, "the node to answer again", every=0.5)
 
 
-def test_a_remote_caller_who_may_see_the_nodes_learns_that_one_is_down(cluster):
+def test_remote_caller_sees_a_down_node_only_with_permission_to_view_nodes(cluster):
     leader, (down, _) = cluster.leader_and_others()
     subject = f"node {cluster.number(down)}"
     rights = ("conclave:GetClusterStatus", "conclave:DescribeCluster", "")
@@ -165,10 +169,10 @@ def test_a_remote_caller_who_may_see_the_nodes_learns_that_one_is_down(cluster):
     wait_for(lambda: not findings.warnings(leader), 30, "the node to answer again", every=0.5)
 
 
-def test_sealed_nodes_leave_no_majority(cluster):
+def test_sealed_nodes_cause_a_no_majority_finding(cluster):
     first, *others = cluster.nodes
     subjects = [f"node {cluster.number(node)}" for node in others]
-    said(operator(first, "close"))
+    stdout_of(operator(first, "close"))
     for node in cluster.nodes:
         wait_until(node, "closed")
     (alone,) = findings.warnings(first)
@@ -178,7 +182,7 @@ def test_sealed_nodes_leave_no_majority(cluster):
     assert wait_for_finding(first, "no-majority")["severity"] == "critical"
     assert [finding["code"] for finding in findings.warnings(first)][:1] == ["no-majority"]
     sealed = [wait_for_finding(first, "node-sealed", subject) for subject in subjects]
-    # Its account is not the cluster's, and so sees only why its calls are refused and which nodes are down.
+    # The caller is not in the cluster's account, so it sees only why its calls are refused and which nodes are down.
     remote = conclave("status", "--format", "json", **first.client_environment())
     assert remote.returncode == 1, remote.stderr
     assert [finding["code"] for finding in json.loads(remote.stdout)["findings"]] == ["no-majority", "node-sealed", "node-sealed"]
@@ -193,13 +197,13 @@ def test_sealed_nodes_leave_no_majority(cluster):
 
 
 @LONG
-def test_a_node_that_is_down_holds_up_rotations(cluster):
-    """The last test of this cluster, which loses a node by it."""
+def test_down_node_blocks_key_and_ca_rotation(cluster):
+    """Must be the last test that uses the shared cluster, because it removes a node."""
     leader, (leaving, down) = cluster.leader_and_others()
     subject = f"node {cluster.number(down)}"
     down.kill()
-    said(operator(leader, "rotate-keys", "--no-wait"))
-    said(operator(leader, "rotate-authority", "--no-wait"))
+    stdout_of(operator(leader, "rotate-keys", "--no-wait"))
+    stdout_of(operator(leader, "rotate-authority", "--no-wait"))
     assert wait_for_finding(leader, "no-spare-node")["severity"] == "advice"
 
     unreachable = wait_for_finding(leader, "node-unreachable", subject)
@@ -224,7 +228,7 @@ def test_a_node_that_is_down_holds_up_rotations(cluster):
 
 @pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
 @LONG
-def test_a_node_whose_full_disk_prevents_a_renewal_extends_its_certificate(tmp_path):
+def test_node_extends_its_certificate_if_a_full_disk_prevents_renewal(tmp_path):
     with small_file_system(tmp_path / "disk", 400) as disk:
         node = Node(tmp_path, data=disk / "data", options=WATCHED, log_level="info")
         node.init()
@@ -244,7 +248,7 @@ def test_a_node_whose_full_disk_prevents_a_renewal_extends_its_certificate(tmp_p
             node.kill()
 
 
-def test_an_own_certificate_that_is_about_to_expire(make_node, tmp_path):
+def test_expiring_operator_certificate_is_a_finding_until_replaced(make_node, tmp_path):
     authority = Authority(tmp_path)
     path, key = authority.issue()
     fresh, now = x509.load_pem_x509_certificate(path.read_bytes()), datetime.now(timezone.utc)
@@ -262,7 +266,7 @@ def test_an_own_certificate_that_is_about_to_expire(make_node, tmp_path):
     wait_for_no_finding(node, "api-certificate-expiring")
 
 
-def test_the_manual_lists_every_code():
+def test_manual_lists_every_finding_code():
     sources = "".join(path.read_text() for path in (REPOSITORY / "Sources").rglob("*.swift") if "Finding" in path.read_text())
     codes = set(re.findall(r'"([a-z]+(?:-[a-z]+)+)",\s+(?:[^,\n"]*\? )?\.(?:critical|warning|advice)\b', sources))
     listed = set(re.findall(r"^\| `([a-z-]+)` \|", (REPOSITORY / "docs/run/status.md").read_text(), re.MULTILINE))

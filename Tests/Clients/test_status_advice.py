@@ -1,4 +1,6 @@
-"""What `conclave status` tells each caller: advice that is safe to paste, and findings that are filtered by rights before the list is cut."""
+"""`conclave status` for different callers: advice is safe to paste, and findings are filtered by permission before the
+list is truncated.
+"""
 from __future__ import annotations
 
 import json
@@ -25,16 +27,18 @@ PARAMETER = "/app/key"
 ADVISED = ("role-open", "parameter-expires-soon")
 
 
-def expiring(days: int) -> str:
+def expiry_policies(days: int) -> str:
     expiration = parameter_policy("Expiration", Timestamp=(datetime.now(UTC) + timedelta(days=days)).strftime("%Y-%m-%dT%H:%M:%SZ"))
     return json.dumps([expiration, parameter_policy("ExpirationNotification", Before="5", Unit="Days")])
 
 
 @pytest.fixture(scope="module")
 def world(tmp_path_factory):
-    """The cluster's account and a tenant both have the role `deploy` and PARAMETER, but only the tenant's are findings.
+    """Sets up the role `deploy` and PARAMETER in both the cluster's account and a tenant; only the tenant's cause
+    findings.
 
-    The cluster's account has more expired secrets than are listed; `pay/cert` comes last."""
+    The cluster's account has more expired secrets than `status` lists, and `pay/cert` comes last.
+    """
     node = Node(tmp_path_factory.mktemp("advice"), options=["--short-schedules", "true"])
     try:
         node.init()
@@ -44,7 +48,7 @@ def world(tmp_path_factory):
         for index, name in enumerate([*(f"other/{number}" for number in range(25)), "pay/cert"]):
             node.client().create_secret(Name=name, Tags=[{"Key": "conclave:expires", "Value": f"2020-01-{index + 1:02}"}])
         put(ssm, PARAMETER, Value="old")
-        put(as_somebody(node, tenant.credentials, "ssm"), PARAMETER, Value="old", Tier="Advanced", Policies=expiring(2))
+        put(as_somebody(node, tenant.credentials, "ssm"), PARAMETER, Value="old", Tier="Advanced", Policies=expiry_policies(2))
         for iam, trusted in ((node.client(service="iam"), ACCOUNT), (as_somebody(node, tenant.credentials, "iam"), "*")):
             iam.create_role(RoleName="deploy", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": trusted}))
 
@@ -64,7 +68,7 @@ def remote_status(node: Node, **variables: str) -> tuple[int, list[dict]]:
     return done.returncode, json.loads(done.stdout)["findings"]
 
 
-def test_advice_names_the_account_and_has_the_endpoint(world):
+def test_advice_includes_the_account_and_endpoint(world):
     remote = {finding["code"]: finding for finding in remote_status(world.node)[1]}
     for code in ADVISED:
         advice = world.local[code]["advice"]
@@ -105,22 +109,22 @@ def test_pasted_advice_changes_only_its_own_account(world, code, tmp_path):
 
 @pytest.mark.parametrize(("pattern", "names", "rest"), [
     ("pay/*", ["pay/cert"], None), ("none/*", [], None), ("other/*", [f"other/{number}" for number in range(20)], 5)])
-def test_findings_are_filtered_by_rights_before_they_are_cut(world, pattern, names, rest):
+def test_findings_are_filtered_by_permission_before_truncation(world, pattern, names, rest):
     node = world.node
     who = User(node, statement("Allow", "conclave:GetStatus"), statement("Allow", "secretsmanager:DescribeSecret", node.arn(pattern)))
-    assert expired(node, who) == (names, rest)
+    assert expired_secrets(node, who) == (names, rest)
 
 
-def test_the_count_of_the_rest_leaves_out_denied_secrets(world):
+def test_count_of_omitted_findings_excludes_denied_secrets(world):
     node = world.node
     who = User(
         node, statement("Allow", "conclave:GetStatus secretsmanager:DescribeSecret"),
         statement("Deny", "secretsmanager:DescribeSecret", node.arn("pay/*")))
-    assert expired(node, who) == ([f"other/{number}" for number in range(20)], 5)
+    assert expired_secrets(node, who) == ([f"other/{number}" for number in range(20)], 5)
 
 
-def expired(node: Node, who: User) -> tuple[list[str], int | None]:
-    """The names of the expired secrets that are listed, and the count of the others."""
+def expired_secrets(node: Node, who: User) -> tuple[list[str], int | None]:
+    """Returns the names of the expired secrets that `status` lists, and the number that it omits."""
     found = [finding for finding in remote_status(node, **who.variables)[1] if finding["code"] == "secret-expired"]
     names = [finding["secret"].split(":")[6].rpartition("-")[0] for finding in found if "count" not in finding]
     return names, next((finding["count"] for finding in found if "count" in finding), None)

@@ -1,4 +1,6 @@
-"""AWS Security Token Service on the same port: who the caller is, as Terraform and people ask first."""
+"""AWS Security Token Service (STS) on the API port: caller identity, which Terraform and users query first, and role
+sessions.
+"""
 from __future__ import annotations
 
 import json
@@ -28,13 +30,13 @@ def client(node: Node, service: str = "sts", **other: Any) -> boto3.client:
     )
 
 
-def test_boto3_learns_who_it_is(node: Node) -> None:
+def test_boto3_gets_the_caller_identity(node: Node) -> None:
     answer = client(node).get_caller_identity()
     assert answer.pop("ResponseMetadata")["RequestId"]
     assert answer == IDENTITY
 
 
-def test_the_cli_learns_who_it_is(node: Node, tmp_path: Path) -> None:
+def test_aws_cli_gets_the_caller_identity(node: Node, tmp_path: Path) -> None:
     aws = Path(sys.executable).with_name("aws")
     environment = {**node.client_environment(), "HOME": str(tmp_path)}
     done = subprocess.run(
@@ -45,22 +47,22 @@ def test_the_cli_learns_who_it_is(node: Node, tmp_path: Path) -> None:
     assert json.loads(done.stdout) == IDENTITY
 
 
-def test_a_presigned_call_proves_to_others_who_somebody_is(node: Node) -> None:
-    """As `aws eks get-token` makes it: 60 seconds are asked for, and whoever checks it counts on more."""
+def test_presigned_get_caller_identity_proves_the_identity(node: Node) -> None:
+    """Presigns as `aws eks get-token` does: it requests 60 seconds, although verifiers rely on a longer validity."""
     url = client(node).generate_presigned_url("get_caller_identity", ExpiresIn=60, HttpMethod="GET")
 
-    def ask(url: str) -> tuple:
+    def fetch(url: str) -> tuple:
         target = url.removeprefix(node.endpoint)
         with node.connect() as connection:
             answer = connection.exchange(f"GET {target} HTTP/1.1\r\nHost: {node.host}\r\n\r\n".encode())
         return answer.status, answer.body.decode()
 
-    status, body = ask(url)
+    status, body = fetch(url)
     assert status == 200 and f"<Arn>{IDENTITY['Arn']}</Arn>" in body
-    status, body = ask(url.replace("Expires=60", "Expires=61"))
+    status, body = fetch(url.replace("Expires=60", "Expires=61"))
     assert status == 403 and "<Code>SignatureDoesNotMatch</Code>" in body
-    # Nothing else is called in this way.
-    assert ask(client(node).generate_presigned_url("get_session_token", HttpMethod="GET"))[0] in (403, 404)
+    # No other operation accepts a presigned URL.
+    assert fetch(client(node).generate_presigned_url("get_session_token", HttpMethod="GET"))[0] in (403, 404)
 
 
 def document(**statement: object) -> str:
@@ -72,7 +74,7 @@ def credentials(key: dict) -> dict:
     return {"aws_access_key_id": key["AccessKeyId"], "aws_secret_access_key": key["SecretAccessKey"], **more}
 
 
-def test_boto3_takes_a_role(node: Node) -> None:
+def test_boto3_assumes_a_role(node: Node) -> None:
     iam, name = client(node, "iam"), new_name("")
     role = iam.create_role(RoleName=name, AssumeRolePolicyDocument=document(Principal={"AWS": ACCOUNT}))["Role"]
     iam.create_user(UserName=name)
@@ -86,7 +88,7 @@ def test_boto3_takes_a_role(node: Node) -> None:
     assert session["UserId"] == f"{role['RoleId']}:boto3"
 
 
-def test_a_lost_key_takes_its_sessions_along(node: Node, secret: dict, value: str) -> None:
+def test_disabling_or_deleting_a_key_revokes_its_sessions(node: Node, secret: dict, value: str) -> None:
     iam, name = client(node, "iam"), new_name("")
     role = iam.create_role(RoleName=name, AssumeRolePolicyDocument=document(Principal={"AWS": ACCOUNT}))["Role"]
     iam.create_user(UserName=name)
@@ -106,17 +108,17 @@ def test_a_lost_key_takes_its_sessions_along(node: Node, secret: dict, value: st
         except ClientError as error:
             return error.response["Error"]["Code"]
 
-    of_lost, of_kept = sessions(lost), sessions(kept)
-    assert {read(session) for session in of_lost + of_kept} == {value}
+    lost_sessions, kept_sessions = sessions(lost), sessions(kept)
+    assert {read(session) for session in lost_sessions + kept_sessions} == {value}
     iam.update_access_key(UserName=name, AccessKeyId=lost["AccessKeyId"], Status="Inactive")
-    assert {read(session) for session in of_lost} == {"UnrecognizedClientException"}
-    assert {read(session) for session in of_kept} == {value}
+    assert {read(session) for session in lost_sessions} == {"UnrecognizedClientException"}
+    assert {read(session) for session in kept_sessions} == {value}
     iam.delete_access_key(UserName=name, AccessKeyId=kept["AccessKeyId"])
-    assert {read(session) for session in of_kept} == {"UnrecognizedClientException"}
+    assert {read(session) for session in kept_sessions} == {"UnrecognizedClientException"}
 
 
-def test_who_guesses_is_slowed_down_in_the_words_of_sts(node: Node) -> None:
-    """One connection, as a client keeps it."""
+def test_repeated_bad_signatures_get_the_sts_throttling_error(node: Node) -> None:
+    """All attempts use one connection, which the client keeps alive."""
     codes: list[str] = []
     guesser = client(node, aws_secret_access_key="x" * 40, config=Config(retries={"total_max_attempts": 1}))
     while "Throttling" not in codes and len(codes) < 200:
@@ -130,14 +132,14 @@ def test_who_guesses_is_slowed_down_in_the_words_of_sts(node: Node) -> None:
     ("other", "code"),
     [({"aws_secret_access_key": "x" * 40}, "SignatureDoesNotMatch"), ({"aws_access_key_id": "AKIAIOSFODNN7EXAMPLE"}, "InvalidClientTokenId")],
 )
-def test_strangers_are_refused_in_the_words_of_sts(node: Node, other: dict, code: str) -> None:
+def test_bad_credentials_get_sts_error_codes(node: Node, other: dict, code: str) -> None:
     with pytest.raises(ClientError) as refused:
         client(node, **other).get_caller_identity()
     assert refused.value.response["Error"]["Code"] == code
     assert refused.value.response["ResponseMetadata"]["HTTPStatusCode"] == 403
 
 
-def test_what_is_not_offered_is_an_invalid_action(node: Node) -> None:
+def test_unsupported_operation_is_an_invalid_action(node: Node) -> None:
     with pytest.raises(ClientError) as refused:
         client(node).decode_authorization_message(EncodedMessage="text")
     assert refused.value.response["Error"] == {

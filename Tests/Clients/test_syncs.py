@@ -1,4 +1,6 @@
-"""An answer depends on the sync of its log entry and of its audit record. Killing a node cannot show this, since the page cache survives."""
+"""A response waits for the fsync of its log entry and audit record. Killing a node cannot test this, because the page
+cache survives.
+"""
 from __future__ import annotations
 
 import pytest

@@ -1,4 +1,4 @@
-"""Templates, in `conclave render` and in the agent. Real parsers read what each filter writes."""
+"""Templates in `conclave render` and in the agent. Each filter's output is checked with a real parser."""
 from __future__ import annotations
 
 import base64
@@ -24,7 +24,7 @@ pytestmark = pytest.mark.about("agent")
 
 cluster, pod, start = test_agent.cluster, test_agent.pod, test_agent.start
 
-AWKWARD = [
+TRICKY_VALUES = [
     "", " ", " a  b ", "'", "''", '"', "\\", "a\\", "\\n", "a\nb\n", "\r\n", "\t", "$(echo x) `echo y` $HOME ${a} !! * ~ ; & | > #",
     "no", "null", "~", "0123", "1e3", "1:30", "2001-01-01", "- a", "a: b", "a #b", "&a *a !a %a @a", "\n---\n...\n", "[a]", "{a}", "<<",
     "a@b:c/d?e=f&g#h%41+ ", "{{secret:other}}", "{{resolve:secretsmanager:other}}", "ä€😀e\u0301", "'\u0301\"\u0301",
@@ -49,7 +49,7 @@ def conclave(node: Node, tmp_path: Path) -> Run:
 
 @pytest.fixture
 def make(sm: Any) -> Callable[[Any], str]:
-    """make(value): the name of a new secret."""
+    """Returns `make(value)`, which creates a secret and returns its name."""
 
     def make(value: Any) -> str:
         member = {"SecretBinary": value} if isinstance(value, bytes) else {"SecretString": value if isinstance(value, str) else json.dumps(value)}
@@ -62,7 +62,7 @@ def fill(text: str, name: str) -> bytes:
     return text.replace("NAME", name).encode()
 
 
-def holds(path: Path, text: str) -> None:
+def wait_for_text(path: Path, text: str) -> None:
     wait_for(lambda: path.exists() and path.read_text() == text, 20, f"the content of {path.name}")
 
 
@@ -71,7 +71,7 @@ def holds(path: Path, text: str) -> None:
 
 @pytest.fixture
 def filtered(conclave: Run, make: Callable) -> Callable[[str, list[str]], list[str]]:
-    """filtered(filters, values): what a placeholder becomes for each value."""
+    """Returns `filtered(filters, values)`, which renders a placeholder with those filters for each value."""
 
     def filtered(filters: str, values: list[str]) -> list[str]:
         name = make({str(place): value for place, value in enumerate(values)})
@@ -81,24 +81,24 @@ def filtered(conclave: Run, make: Callable) -> Callable[[str, list[str]], list[s
     return filtered
 
 
-def test_without_a_filter_a_value_stays_as_it_is_also_if_it_looks_like_a_placeholder(filtered):
-    assert filtered("", AWKWARD) == AWKWARD
+def test_unfiltered_values_are_unchanged_even_if_they_look_like_placeholders(filtered):
+    assert filtered("", TRICKY_VALUES) == TRICKY_VALUES
 
 
-def test_json(filtered):
-    values = [*AWKWARD, "a\0b"]
+def test_json_filter_round_trips(filtered):
+    values = [*TRICKY_VALUES, "a\0b"]
     assert json.loads(f"[{','.join(filtered('|json', values))}]") == values
 
 
 @pytest.mark.parametrize("loader", [yaml.SafeLoader, getattr(yaml, "CSafeLoader", yaml.SafeLoader)], ids=["python", "libyaml"])
-def test_yaml(filtered, loader):
-    values = [*AWKWARD, "a\0b"]
+def test_yaml_filter_round_trips(filtered, loader):
+    values = [*TRICKY_VALUES, "a\0b"]
     text = "".join(f"- block: {one} # comment\n  flow: [{one}, x]\n" for one in filtered("|yaml", values))
     assert yaml.load(text.encode(), loader) == [{"block": value, "flow": [value, "x"]} for value in values]
 
 
-def test_url(filtered):
-    values = [*AWKWARD, "a\0b"]
+def test_url_filter_round_trips(filtered):
+    values = [*TRICKY_VALUES, "a\0b"]
     for value, one in zip(values, filtered("|url", values), strict=True):
         url = urlsplit(f"postgres://app:{one}@db:5432/{one}?password={one}&ssl=1")
         assert (url.username, unquote(url.password), url.hostname, url.port, unquote(url.path)) == ("app", value, "db", 5432, f"/{value}")
@@ -106,18 +106,18 @@ def test_url(filtered):
 
 
 @pytest.mark.parametrize("shell", ["bash", "sh"])
-def test_shell(filtered, shell, tmp_path):
-    script = "".join(f"value={one}\nprintf '%s\\0' \"$value\" {one}\n" for one in filtered("|shell", AWKWARD))
+def test_shell_filter_round_trips(filtered, shell, tmp_path):
+    script = "".join(f"value={one}\nprintf '%s\\0' \"$value\" {one}\n" for one in filtered("|shell", TRICKY_VALUES))
     printed = subprocess.run([shell], input=script.encode(), cwd=tmp_path, capture_output=True, check=True).stdout
-    assert printed.decode().split("\0")[:-1] == [value for value in AWKWARD for _ in range(2)]
+    assert printed.decode().split("\0")[:-1] == [value for value in TRICKY_VALUES for _ in range(2)]
 
 
-def test_base64_and_filters_in_a_row(filtered):
-    assert [base64.b64decode(one, validate=True).decode() for one in filtered("|base64", AWKWARD)] == AWKWARD
-    assert [base64.b64decode(json.loads(one)).decode() for one in filtered(" | base64 | json ", AWKWARD)] == AWKWARD
+def test_base64_and_chained_filters_round_trip(filtered):
+    assert [base64.b64decode(one, validate=True).decode() for one in filtered("|base64", TRICKY_VALUES)] == TRICKY_VALUES
+    assert [base64.b64decode(json.loads(one)).decode() for one in filtered(" | base64 | json ", TRICKY_VALUES)] == TRICKY_VALUES
 
 
-def test_bytes_pass_through_base64_and_url(conclave, make):
+def test_base64_and_url_filters_accept_binary_values(conclave, make):
     value = bytes(range(256))
     first, second = conclave("render", "-", input=fill("{{secret:NAME|base64}} {{secret:NAME|url}}", make(value))).stdout.split()
     assert base64.b64decode(first) == unquote_to_bytes(second) == value
@@ -126,7 +126,7 @@ def test_bytes_pass_through_base64_and_url(conclave, make):
 # ---------------------------------------------------------------- placeholders
 
 
-def test_references_in_all_forms(conclave, sm, name):
+def test_every_reference_form_resolves(conclave, sm, name):
     old = sm.create_secret(Name=name, SecretString='{"user": "old"}')
     sm.put_secret_value(SecretId=name, SecretString='{"user": "new", "port": 5432}')
     cases = {
@@ -140,7 +140,7 @@ def test_references_in_all_forms(conclave, sm, name):
     assert conclave("render", "-", input=fill(template, name)).stdout.decode().split("\n") == list(cases.values())
 
 
-def test_other_text_stays_but_for_a_byte_order_mark(conclave, make):
+def test_other_text_is_unchanged_except_for_a_byte_order_mark(conclave, make):
     text = '{"a":{"b":{{secret:NAME}}}}\r\n{{ .Values.x }} {{ secret }} {{{secret:NAME}}} {{\\secret:x}} \\{{secret:NAME}} ä {{\r\n'
     expected = '{"a":{"b":7}}\r\n{{ .Values.x }} {{ secret }} {7} {{secret:x}} \\7 ä {{\r\n'.encode()
     name = make("7")
@@ -162,13 +162,13 @@ MISTAKES = [
 
 
 @pytest.mark.parametrize("text, value, cause", MISTAKES, ids=[cause for _, _, cause in MISTAKES])
-def test_a_mistake_is_named_with_its_line_and_nothing_is_written(conclave, make, text, value, cause):
-    said = conclave("render", "-", input=fill(f"first\n{text}", make(value)), status=1).stderr.decode()
-    assert "line 2 of" in said and cause in said
+def test_template_error_names_its_line_and_writes_nothing(conclave, make, text, value, cause):
+    message = conclave("render", "-", input=fill(f"first\n{text}", make(value)), status=1).stderr.decode()
+    assert "line 2 of" in message and cause in message
 
 
 @pytest.mark.real
-def test_the_result_has_a_limit(conclave, make):
+def test_output_is_limited_to_16_mib(conclave, make):
     assert b"larger than 16 MiB" in conclave("render", "-", input=fill("{{secret:NAME|base64}}" * 300, make(bytes(60_000))), status=1).stderr
 
 
@@ -177,7 +177,7 @@ def test_a_mistyped_name_gets_a_suggestion(conclave, make):
     assert f"Did you mean '{name}'" in conclave("render", "-", input=fill("{{secret:NAMEx}}", name), status=1).stderr.decode()
 
 
-def test_members_come_from_one_version_of_a_secret_that_changes_at_each_read(conclave, cluster, pod):
+def test_all_members_come_from_the_same_secret_version(conclave, cluster, pod):
     arn = "arn:aws:secretsmanager:eu-test-1:123456789012:secret:db-AbCdEf"
     for number, id in enumerate(["db", arn]):
         cluster.values[id, "AWSCURRENT"] = {"ARN": arn, "VersionId": str(number), "SecretString": json.dumps({"a": number, "b": number})}
@@ -189,7 +189,7 @@ def test_members_come_from_one_version_of_a_secret_that_changes_at_each_read(con
 # ---------------------------------------------------------------- output
 
 
-def test_an_output_file_is_private_and_stays_after_a_failure(conclave, secret, value, tmp_path):
+def test_output_file_is_private_and_unchanged_after_a_failure(conclave, secret, value, tmp_path):
     (tmp_path / "t").write_bytes(fill("{{secret:NAME}}\n", secret["Name"]))
     out = tmp_path / "out"
     assert not conclave("render", "t", "-o", "out").stdout
@@ -204,68 +204,68 @@ def test_an_output_file_is_private_and_stays_after_a_failure(conclave, secret, v
     assert out.read_text() == f"{value}\n" and sorted(path.name for path in tmp_path.iterdir()) == ["out", "t"]
 
 
-def test_a_terminal_gets_no_control_characters(conclave, make):
-    ours, theirs = pty.openpty()
+def test_control_characters_are_escaped_on_a_terminal(conclave, make):
+    controller, terminal = pty.openpty()
     try:
-        conclave("render", "-", input=fill("{{secret:NAME}}", make("\x1b[2J")), stdout=theirs)
+        conclave("render", "-", input=fill("{{secret:NAME}}", make("\x1b[2J")), stdout=terminal)
         shown = bytearray()
-        wait_for(lambda: shown.extend(os.read(ours, 100)) or shown.endswith(b"J"), 10, "the output")
+        wait_for(lambda: shown.extend(os.read(controller, 100)) or shown.endswith(b"J"), 10, "the output")
         assert shown == b"\\u001b[2J"
     finally:
-        os.close(ours)
-        os.close(theirs)
+        os.close(controller)
+        os.close(terminal)
 
 
 # ---------------------------------------------------------------- the agent
 
 
-def test_the_agent_hears_of_a_change_without_polling(start, node: Node, sm, make, tmp_path):
+def test_agent_picks_up_a_change_without_polling(start, node: Node, sm, make, tmp_path):
     name, other = make({"user": "a", "password": "pl41n-a"}), make("pl41n")
     arn = sm.describe_secret(SecretId=name)["ARN"]
-    template, result, user, password, told = (tmp_path / file for file in ("template", "result", "user", "password", "told"))
+    template, result, user, password, reloads = (tmp_path / file for file in ("template", "result", "user", "password", "told"))
     template.write_bytes(fill("{{secret:NAME#user}}:{{secret:NAME#password|json}}", name))
     (tmp_path / "agent.yaml").write_text(json.dumps({
         "secrets": [{"name": arn, "member": "user", "path": str(user)}, {"name": other, "path": f"{tmp_path}/other"}],
         "templates": [{"template": str(template), "path": str(result), "mode": "0440"}],
-        "refresh-seconds": 3600, "reload-command": f"echo $(cat {user}) $(cat {password}) >> {told}",
+        "refresh-seconds": 3600, "reload-command": f"echo $(cat {user}) $(cat {password}) >> {reloads}",
     }))
     agent = start(node.client_environment(), "--config", f"{tmp_path}/agent.yaml", "--secret", f"{name}#password={password}")
-    holds(told, "a pl41n-a\n")
+    wait_for_text(reloads, "a pl41n-a\n")
     assert result.read_text() == 'a:"pl41n-a"' and stat.S_IMODE(result.stat().st_mode) == 0o440
 
     sm.put_secret_value(SecretId=name, SecretString=json.dumps({"user": "b", "password": "pl41n-b"}))
-    holds(told, "a pl41n-a\nb pl41n-b\n")
+    wait_for_text(reloads, "a pl41n-a\nb pl41n-b\n")
     assert result.read_text() == 'b:"pl41n-b"'
 
-    # A version that lacks one member reaches none of the files.
+    # If a version is missing one member, none of its files is updated.
     sm.put_secret_value(SecretId=name, SecretString=json.dumps({"user": "c"}))
     wait_for(lambda: "must stay of one version" in agent.log.read_text(), 20, "the file that waits")
     wait_for(lambda: "no member 'password'" in agent.log.read_text(), 20, "the cause in the log")
     assert (result.read_text(), user.read_text(), password.read_text()) == ('b:"pl41n-b"', "b", "pl41n-b")
     sm.put_secret_value(SecretId=name, SecretString=json.dumps({"user": "d", "password": "pl41n-d"}))
-    holds(told, "a pl41n-a\nb pl41n-b\nd pl41n-d\n")
+    wait_for_text(reloads, "a pl41n-a\nb pl41n-b\nd pl41n-d\n")
     assert agent.stop() == 0
 
 
-def test_the_agent_restores_a_result_and_reads_its_template_again_at_sighup(start, node: Node, make, tmp_path):
+def test_agent_restores_deleted_output_and_rereads_its_template_on_sighup(start, node: Node, make, tmp_path):
     name, template, result = make("pl41n"), tmp_path / "template", tmp_path / "result"
     template.write_text("no secret")
     agent = start(node.client_environment(), "--template", f"{template}={result}", "--refresh-seconds", "1")
-    holds(result, "no secret")
+    wait_for_text(result, "no secret")
     for text in ("{{secret:NAME}}!", "{{secret:NAME"):
         template.write_bytes(fill(text, name))
         agent.signal(signal.SIGHUP)
-        holds(result, "pl41n!")
+        wait_for_text(result, "pl41n!")
     wait_for(lambda: "not closed" in agent.log.read_text(), 20, "the cause in the log")
     result.unlink()
-    holds(result, "pl41n!")
+    wait_for_text(result, "pl41n!")
 
 
-def test_an_agent_with_refresh_seconds_polls_although_it_watches(start, node: Node, sm, make, tmp_path):
-    """The cluster pushes nothing to a caller that has lost its right, so only a poll notices the loss."""
+def test_agent_with_refresh_seconds_also_polls_while_watching(start, node: Node, sm, make, tmp_path):
+    """The cluster sends no notifications to a caller that has lost its permission, so only polling detects the loss."""
     name = make("pl41n")
     agent = start(node.client_environment(), "--secret", f"{name}={tmp_path}/x", "--refresh-seconds", "1")
-    holds(tmp_path / "x", "pl41n")
+    wait_for_text(tmp_path / "x", "pl41n")
     denial = {"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:GetSecretValue", "Resource": "*"}
     sm.put_resource_policy(SecretId=name, ResourcePolicy=json.dumps({"Version": "2012-10-17", "Statement": [denial]}))
     wait_for(lambda: "AccessDeniedException" in agent.log.read_text(), 20, "the refusal in the log")
@@ -274,7 +274,7 @@ def test_an_agent_with_refresh_seconds_polls_although_it_watches(start, node: No
 @pytest.mark.real
 def test_a_watching_agent_restores_a_file_within_a_minute(start, node: Node, make, tmp_path):
     start(node.client_environment(), "--secret", f"{make('pl41n')}={tmp_path}/x")
-    holds(tmp_path / "x", "pl41n")
+    wait_for_text(tmp_path / "x", "pl41n")
     (tmp_path / "x").unlink()
     wait_for((tmp_path / "x").exists, 90, "the file to come back")
 
@@ -299,9 +299,9 @@ def test_once_writes_all_files_or_none(conclave, make, tmp_path):
     assert b"remove --listen" in conclave(*once, "--listen", "127.0.0.1:0", status=64).stderr
 
 
-def test_a_cluster_that_is_down_is_the_cause(conclave):
-    with socket.socket() as nobody:
-        nobody.bind(("127.0.0.1", 0))
-        down = ("--endpoint-url", f"https://127.0.0.1:{nobody.getsockname()[1]}")
+def test_unreachable_cluster_is_reported_as_the_cause(conclave):
+    with socket.socket() as unused:
+        unused.bind(("127.0.0.1", 0))
+        down = ("--endpoint-url", f"https://127.0.0.1:{unused.getsockname()[1]}")
         assert b"no answer from" in conclave("render", "-", *down, input=b"{{secret:a}}", status=1).stderr
         assert b"no answer from" in conclave("agent", "--once", "--secret", "a=a", *down, status=1).stderr

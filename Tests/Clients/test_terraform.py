@@ -1,7 +1,7 @@
-"""Terraform with AWS's own provider: a whole cycle of users, roles, policies and secrets.
+"""Terraform with the official AWS provider: the full life cycle of users, roles, policies and secrets.
 
-Terraform and the provider are those of conda-forge: CONCLAVE_TERRAFORM names the folder that they were installed in, else `terraform` is looked for
-on the PATH, else they are fetched. No registry is asked.
+Terraform and the provider come from conda-forge. The tests use the installation folder in CONCLAVE_TERRAFORM, then
+`terraform` on the PATH, and otherwise download both. They never contact a Terraform registry.
 """
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ CONFIGURATIONS = Path(__file__).parent / "support" / "terraform"
 
 
 def installation() -> Path:
-    """The folder with `bin/terraform` and the provider in `plugins`."""
+    """Returns the folder that contains `bin/terraform` and, under `plugins`, the AWS provider."""
     if found := os.environ.get("CONCLAVE_TERRAFORM") or shutil.which("terraform"):
         folder = Path(found) if Path(found).is_dir() else Path(found).resolve().parents[1]
         if any(folder.glob("plugins/*/hashicorp/aws")):
@@ -44,12 +44,15 @@ def terraform(node: Node, tmp_path: Path) -> Callable[..., str]:
 
 
 def terraform_for(node: Node, configuration: str, tmp_path: Path, opentofu: Path | None = None) -> Callable[..., str]:
-    """terraform("apply", ..., round=1): what it printed, which tells no secret value. `opentofu`: its folder, to run it in Terraform's place."""
+    """Returns a function, called as `terraform("apply", ..., round=1)`, that runs Terraform and returns its output.
+
+    The output contains no secret value. If `opentofu` is given, the OpenTofu in that folder runs instead.
+    """
     folder = opentofu or installation()
     settings = tmp_path / "terraformrc"
     settings.write_text(f'provider_installation {{\n  filesystem_mirror {{ path = "{folder}/plugins" }}\n}}\n')
     (tmp_path / "work").mkdir()
-    # conda-forge files the provider under Terraform's registry, which OpenTofu does not assume.
+    # conda-forge installs the provider under Terraform's registry name, which is not OpenTofu's default.
     text = (CONFIGURATIONS / configuration).read_text().replace('"hashicorp/aws"', '"registry.terraform.io/hashicorp/aws"')
     (tmp_path / "work" / configuration).write_text(text)
     environment = {
@@ -70,14 +73,15 @@ def terraform_for(node: Node, configuration: str, tmp_path: Path, opentofu: Path
 
 
 def import_blocks(state: dict) -> tuple[list[str], str]:
-    """The addresses of what can be imported, and the blocks that do it."""
+    """Returns the addresses of the importable resources, and the `import` blocks for them."""
     ids: dict[str, Callable[[dict], str]] = {
         "aws_iam_user_group_membership": lambda it: "/".join([it["user"], *it["groups"]]),
         "aws_iam_user_policy_attachment": lambda it: f"{it['user']}/{it['policy_arn']}",
         "aws_iam_group_policy_attachment": lambda it: f"{it['group']}/{it['policy_arn']}",
         "aws_iam_role_policy_attachment": lambda it: f"{it['role']}/{it['policy_arn']}",
     }
-    # The provider cannot import the former. A secret's version comes back without what its write-only value is known by.
+    # The provider cannot import a group membership. An imported secret version loses the attribute that identifies its
+    # write-only value.
     left_out = {"aws_iam_group_membership", "aws_secretsmanager_secret_version"}
     found = {
         one["address"]: ids.get(one["type"], lambda it: it["id"])(one["values"])
@@ -89,14 +93,14 @@ def import_blocks(state: dict) -> tuple[list[str], str]:
 
 @pytest.mark.timeout(900)
 @LONG
-def test_a_whole_cycle(node: Node, sm: Any, terraform: Callable[..., str], name: str, tmp_path: Path) -> None:
+def test_apply_update_import_and_destroy(node: Node, sm: Any, terraform: Callable[..., str], name: str, tmp_path: Path) -> None:
     name = name.replace("/", "-")
     first, second = new_value(), new_value()
     terraform("init")
 
     terraform("apply", "-auto-approve", name=name, round=1, value=first)
     assert sm.get_secret_value(SecretId=f"{name}/db")["SecretString"] == first
-    # With a status of its own if there is anything to change.
+    # With -detailed-exitcode, the plan exits non-zero if anything would change.
     terraform("plan", "-detailed-exitcode", name=name, round=1, value=first)
 
     terraform("apply", "-auto-approve", name=name, round=2, value=second)
@@ -117,7 +121,7 @@ def test_a_whole_cycle(node: Node, sm: Any, terraform: Callable[..., str], name:
 
 @pytest.mark.timeout(600)
 @LONG
-def test_a_function_and_its_rotation(node: Node, sm: Any, tmp_path: Path, name: str) -> None:
+def test_function_and_rotation_apply_without_drift(node: Node, sm: Any, tmp_path: Path, name: str) -> None:
     name = name.replace("/", "-")
     terraform = terraform_for(node, "rotation.tf", tmp_path)
     (tmp_path / "work" / "code.zip").write_bytes(zipped({"rotate.py": "def handler(event, context): pass\n"}))
@@ -132,7 +136,7 @@ def test_a_function_and_its_rotation(node: Node, sm: Any, tmp_path: Path, name: 
 
 @LONG
 @pytest.mark.timeout(600)
-def test_replica_blocks(tmp_path: Path, name: str) -> None:
+def test_replica_blocks_apply_without_drift(tmp_path: Path, name: str) -> None:
     regions = Regions(tmp_path / "regions")
     try:
         terraform = terraform_for(regions.home, "replicas.tf", tmp_path)
@@ -140,7 +144,7 @@ def test_replica_blocks(tmp_path: Path, name: str) -> None:
         terraform("apply", "-auto-approve", name=name, region=AWAY)
         regions.wait_for_status(name, "InSync")
         terraform("plan", "-detailed-exitcode", name=name, region=AWAY)
-        # Removes the replica and, at once, the secret.
+        # Destroy removes the replica and deletes the secret immediately afterwards.
         terraform("destroy", "-auto-approve", name=name, region=AWAY)
         for client in (regions.home.client(), regions.away.client()):
             wait_for(lambda client=client: not client.list_secrets()["SecretList"], ARRIVES_SECONDS, "the secret to be gone in both regions")

@@ -1,4 +1,4 @@
-"""./Tests/run selects the right tests, and hides none that was skipped."""
+"""./Tests/run selects the right tests and reports every skipped test."""
 from __future__ import annotations
 
 import subprocess
@@ -34,7 +34,7 @@ def suite(tmp_path: Path) -> Path:
 
 
 def run(suite: Path, *options: str, **variables: str) -> tuple:
-    """The numbers of passed, failed and skipped tests."""
+    """Runs the suite, and returns the numbers of passed, failed and skipped tests."""
     environment = plain_environment(PYTEST_DISABLE_PLUGIN_AUTOLOAD="1", **variables)
     subprocess.run([sys.executable, "-m", "pytest", "--junitxml=report", *options], cwd=suite, env=environment, timeout=60)
     return tally.main("pytest", suite / "report", suite)
@@ -53,12 +53,12 @@ def test_a_missing_tool_is_reported_and_fails_a_strict_run(suite: Path) -> None:
     assert (suite / "failures").read_text() == "swtpm is missing\n    test_a.py\n"
 
 
-def test_ci_may_not_skip_a_promise(suite: Path) -> None:
+def test_skipping_a_promised_test_fails_in_ci(suite: Path) -> None:
     (suite / "test_readme.py").write_text(SUITE.replace("test_tool", "test_the_readme_works_from_top_to_bottom"))
     assert [run(suite, "test_readme.py", CI=value) for value in ("", "true")] == [(1, 0, 2), (1, 1, 1)]
 
 
-def test_a_sample_has_every_row_and_column_but_not_every_pair() -> None:
+def test_sample_covers_every_row_and_column_but_not_every_pair() -> None:
     cases = sample([pytest.param(row, column) for row in "abcdef" for column in range(6)], lambda *traits: set(traits))
     kept = [case.values for case in cases if not case.marks]
     assert len(cases) == 36 and len(kept) < 12 and {trait for values in kept for trait in values} == {*"abcdef", *range(6)}

@@ -1,4 +1,4 @@
-"""Three regions that share their accounts: keys that work everywhere, the AWS CLI, and the loss of the home."""
+"""Three regions with shared accounts: access keys that work in all of them, the AWS CLI, and losing the home region."""
 from __future__ import annotations
 
 import contextlib
@@ -34,18 +34,18 @@ def regions(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Regions]:
             made.operate(made.home, "accounts", "share", node.region)
         yield made
     finally:
-        # A node that is asked to stop waits for the connections that clients keep.
+        # Kill the nodes, because a graceful stop waits for the clients' keep-alive connections.
         for node in made.nodes:
             node.kill()
         made.end()
 
 
-def until(expected: object, look: Callable[..., object], *arguments: object) -> None:
+def wait_for_result(expected: object, look: Callable[..., object], *arguments: object) -> None:
     wait_for(lambda: look(*arguments) == expected, 90, f"{look.__name__} to give what is expected", every=0.05)
 
 
 def read(node: Node, key: dict, name: str) -> str:
-    """The value, or the code of the refusal."""
+    """Returns the secret's value, or the error code if the read fails."""
     try:
         return as_somebody(node, key).get_secret_value(SecretId=name)["SecretString"]
     except ClientError as error:
@@ -65,18 +65,18 @@ def new_account(node: Node, number: str) -> dict:
     return {"AccessKeyId": made["access_key_id"], "SecretAccessKey": made["secret_access_key"]}
 
 
-def state(regions: Regions, node: Node, account: str) -> str | None:
+def account_state(regions: Regions, node: Node, account: str) -> str | None:
     return next((row["state"] for row in regions.ask(node, "accounts", "show")["accounts"] if row["account"] == account), None)
 
 
-def test_a_key_works_where_the_replica_is_until_it_is_taken_away(regions, name, value):
+def test_access_key_works_in_replica_regions_until_deleted(regions, name, value):
     regions.home.client().create_secret(Name=name, SecretString=value, AddReplicaRegions=EVERYWHERE)
     key = new_reader(regions.home)
     for node in regions.nodes[1:]:
-        until(value, read, node, key, name)
+        wait_for_result(value, read, node, key, name)
         with pytest.raises(ClientError, match="AccessDenied"):
             as_somebody(node, key).list_secrets()
-        # The third region's root key has the id of the home's, and another secret. It still works.
+        # The third region's root key has the same ID as the home region's but a different secret. It still works.
         with pytest.raises(ClientError, match=f"InvalidInput.*home region, {HOME}"):
             node.client(service="iam").create_user(UserName="x")
     assert f"region {HOME} is home" in refusal(conclave("account", "disable", ACCOUNT, "--data-dir", regions.away.data))
@@ -85,19 +85,19 @@ def test_a_key_works_where_the_replica_is_until_it_is_taken_away(regions, name, 
             assert not path.is_file() or key["SecretAccessKey"].encode() not in path.read_bytes(), f"the secret of a key is in {path}"
     regions.home.client(service="iam").delete_access_key(UserName=key["UserName"], AccessKeyId=key["AccessKeyId"])
     for node in regions.nodes:
-        until("UnrecognizedClientException", read, node, key, name)
+        wait_for_result("UnrecognizedClientException", read, node, key, name)
 
 
-def test_a_new_account_arrives_with_its_root_key_and_can_be_closed(regions, name, value):
+def test_new_account_replicates_with_its_root_key_and_can_be_disabled(regions, name, value):
     root = new_account(regions.home, "111111111111")
-    until("follows", state, regions, regions.away, "111111111111")
+    wait_for_result("follows", account_state, regions, regions.away, "111111111111")
     as_somebody(regions.home, root).create_secret(Name=name, SecretString=value, AddReplicaRegions=[{"Region": AWAY}])
-    until(value, read, regions.away, root, name)
+    wait_for_result(value, read, regions.away, root, name)
     conclave("account", "disable", "111111111111", "--data-dir", regions.home.data)
-    until("UnrecognizedClientException", read, regions.away, root, name)
+    wait_for_result("UnrecognizedClientException", read, regions.away, root, name)
 
 
-def test_identities_that_a_region_has_stay_until_its_operator_gives_them_up(regions):
+def test_local_identities_are_kept_until_the_operator_replaces_them(regions):
     number = "222222222222"
     iam = as_somebody(regions.away, new_account(regions.away, number), "iam")
     iam.create_user(UserName="ours")
@@ -107,37 +107,37 @@ def test_identities_that_a_region_has_stay_until_its_operator_gives_them_up(regi
     def users() -> list[str]:
         return [user["UserName"] for user in iam.list_users()["Users"]]
 
-    until("contested", state, regions, regions.away, number)
+    wait_for_result("contested", account_state, regions, regions.away, number)
     assert "Nothing was changed" in regions.operate(regions.away, "accounts", "replace", number)
     iam.create_user(UserName="ours-too")
     assert users() == ["ours", "ours-too"] and read(regions.away, root, "x") == "UnrecognizedClientException"
     regions.operate(regions.away, "accounts", "replace", number, "--accept-data-loss")
-    until(["theirs"], users)
+    wait_for_result(["theirs"], users)
 
 
-def test_the_longest_user_arrives_and_a_longer_one_is_refused(regions):
+def test_largest_user_replicates_and_a_larger_one_is_refused(regions):
     iam, user = regions.home.client(service="iam"), new_reader(regions.home)["UserName"]
     policy = document("*", Resource="*")
-    # A line end takes two bytes in the user's row.
+    # A newline takes two bytes in the user's stored row.
     iam.put_user_policy(UserName=user, PolicyName="long", PolicyDocument=policy.replace(" ", "\n" * 130_000, 1))
     with pytest.raises(ClientError, match="LimitExceeded"):
         iam.put_user_policy(UserName=user, PolicyName="more", PolicyDocument=policy.replace(" ", "\n" * 500, 1))
-    until("ResourceNotFoundException", read, regions.away, new_reader(regions.home), "x")
+    wait_for_result("ResourceNotFoundException", read, regions.away, new_reader(regions.home), "x")
     assert regions.away.client(service="iam").list_user_policies(UserName=user)["PolicyNames"] == ["long"]
 
 
-def test_there_is_one_home(regions):
+def test_second_home_region_is_refused(regions):
     for node, *arguments in ((regions.away, "share", THIRD), (regions.away, "follow", THIRD), (regions.home, "follow", AWAY)):
         assert f"region '{HOME}' is home" in refusal(conclave("region", "accounts", *arguments, "--data-dir", node.data))
     assert "no region 'nowhere' is paired" in refusal(conclave("region", "promote", "--from", "nowhere", "--data-dir", regions.away.data))
 
 
 @LONG
-def test_the_life_of_replicas_with_the_aws_cli(regions, name, value, tmp_path):
+def test_replica_life_cycle_works_with_the_aws_cli(regions, name, value, tmp_path):
     home, away, third = regions.nodes
 
     def aws(node: Node, *arguments: str) -> Any:
-        """What it printed: JSON, or the error."""
+        """Runs the AWS CLI, and returns its parsed JSON output, or its stderr if it fails."""
         done = subprocess.run(
             [Path(sys.executable).with_name("aws"), "secretsmanager", *arguments, "--output", "json"],
             env={**node.client_environment(), "HOME": str(tmp_path)}, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120)
@@ -148,11 +148,11 @@ def test_the_life_of_replicas_with_the_aws_cli(regions, name, value, tmp_path):
 
     aws(home, "create-secret", "--name", name, "--secret-string", value, "--add-replica-regions", f"Region={AWAY}")
     aws(home, "replicate-secret-to-regions", "--secret-id", name, "--add-replica-regions", f"Region={THIRD}", "--force-overwrite-replica-secret")
-    until(["InSync", "InSync"], statuses)
+    wait_for_result(["InSync", "InSync"], statuses)
     assert aws(away, "get-secret-value", "--secret-id", name)["SecretString"] == value
     assert f"still has replica regions [{AWAY}, {THIRD}]" in aws(home, "delete-secret", "--secret-id", name)
     assert THIRD in aws(third, "stop-replication-to-replica", "--secret-id", name)["ARN"]
-    until(["InSync"], statuses)
+    wait_for_result(["InSync"], statuses)
     assert aws(home, "remove-regions-from-replication", "--secret-id", name, "--remove-replica-regions", AWAY)["ReplicationStatus"] == []
     home.client().delete_secret(SecretId=name)
     assert third.client().get_secret_value(SecretId=name)["SecretString"] == value
@@ -170,13 +170,13 @@ def promote_on_a_terminal(node: Node, typed: str) -> subprocess.CompletedProcess
         os.close(terminal)
 
 
-def test_all_regions_follow_a_promotion_and_the_home_moves(regions, name, value):
-    """The last of this file: the first region is not home afterwards."""
+def test_all_regions_follow_a_promoted_home_region(regions, name, value):
+    """Must be the last test in this file, because it changes the home region."""
     home, away, third = regions.nodes
     home.client().create_secret(Name=name, SecretString=value, AddReplicaRegions=EVERYWHERE)
     old = new_reader(home)
     for node in (away, third):
-        until(value, read, node, old, name)
+        wait_for_result(value, read, node, old, name)
     regions.cut()
     late = new_reader(home)
 
@@ -186,20 +186,20 @@ def test_all_regions_follow_a_promotion_and_the_home_moves(regions, name, value)
     assert promote_on_a_terminal(away, HOME).returncode == 0
     away.client().put_secret_value(SecretId=name, SecretString="newer")
     new = new_reader(away)
-    until("newer", read, third, new, name)
+    wait_for_result("newer", read, third, new, name)
 
     def is_in_plan() -> bool:
         shown = regions.ask(home, "rejoin", AWAY)
         return name in [row["name"] for row in shown["secrets"]] and ACCOUNT in shown["accounts"]
 
     regions.heal()
-    until(True, is_in_plan)
+    wait_for_result(True, is_in_plan)
     assert f"Promotion 1 took over from {HOME}" in regions.operate(away, "list")
     with pytest.raises(ClientError, match=f"home region, {AWAY}"):
         new_reader(home)
     assert read(home, late, name) == value
     regions.operate(home, "rejoin", AWAY, "--accept-data-loss")
-    until("newer", read, home, new, name)
+    wait_for_result("newer", read, home, new, name)
     for node in regions.nodes:
         assert (read(node, old, name), read(node, late, name)) == ("newer", "UnrecognizedClientException")
 

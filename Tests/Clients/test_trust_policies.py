@@ -1,4 +1,6 @@
-"""What a trust policy says about a token takes effect: every claim, each spelling of the issuer. What cannot take effect is refused."""
+"""Trust policy conditions on tokens apply to every claim and every spelling of the issuer. Conditions that can never
+apply are refused.
+"""
 from __future__ import annotations
 
 from pathlib import Path
@@ -20,19 +22,19 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("iam")
 
-TAKE = "sts:AssumeRoleWithWebIdentity"
+ASSUME_ACTION = "sts:AssumeRoleWithWebIdentity"
 PROVIDERS = f"arn:aws:iam::{ACCOUNT}:oidc-provider/"
 GITHUB, GITLAB, GOOGLE = "token.actions.githubusercontent.com", "gitlab.com", "accounts.google.com"
 
 
 @pytest.fixture(scope="module")
 def signer(tmp_path_factory: pytest.TempPathFactory) -> IdentityProvider:
-    """One key signs for every issuer here."""
+    """One key signs the tokens of every issuer in this file."""
     return IdentityProvider(tmp_path_factory.mktemp("signer"), "signer.example.org")
 
 
 class Issuer:
-    """A provider that the node knows, with keys."""
+    """An OIDC provider that is registered on the node together with its signing keys."""
 
     def __init__(self, node: Node, signer: IdentityProvider, name: str | None = None) -> None:
         self.node, self.signer, self.name = node, signer, name or new_host()
@@ -59,7 +61,7 @@ def new_host() -> str:
 
 
 def statement(effect: str, provider: str, condition: dict | None = None) -> dict:
-    return {"Effect": effect, "Action": TAKE, "Principal": "*" if provider == "*" else {"Federated": provider}, "Condition": condition or {}}
+    return {"Effect": effect, "Action": ASSUME_ACTION, "Principal": "*" if provider == "*" else {"Federated": provider}, "Condition": condition or {}}
 
 
 def new_role(node: Node, *statements: dict) -> str:
@@ -89,14 +91,14 @@ def test_a_condition_on_any_claim_allows_and_denies(node, issuer, operator, clai
     assert answers == ["ok", "AccessDenied", "AccessDenied", "ok"]
 
 
-def test_a_deny_finds_a_value_whether_or_not_the_claim_is_a_list(node, issuer):
+def test_deny_matches_scalar_and_list_claims(node, issuer):
     role = new_role(node, statement("Allow", issuer.arn), statement("Deny", issuer.arn, {"StringEquals": {f"{issuer.name}:teams": "guests"}}))
     for teams in ("guests", ["staff", "guests"], [{"id": 1}, "guests"]):
         assert issuer.answer(role, teams=teams) == "AccessDenied"
     assert issuer.answer(role, teams=["staff"]) == "ok"
 
 
-def test_the_keys_that_aws_adds_are_supplied(node, issuer):
+def test_condition_keys_that_aws_adds_are_available(node, issuer):
     role = new_role(node, statement("Allow", issuer.arn, {
         "StringEquals": {f"{issuer.name}:oaud": "web", f"{issuer.name}:aud": "sts.amazonaws.com"}, "Bool": {"sts:RoleAuthorizedByIdp": "true"}}))
     listed = {"https://aws.amazon.com/roles": [role]}
@@ -106,14 +108,14 @@ def test_the_keys_that_aws_adds_are_supplied(node, issuer):
     assert issuer.answer(unlisted) == "AccessDenied"
 
 
-def test_claims_that_differ_only_in_case_refuse_the_token(node, issuer):
+def test_token_with_claims_differing_only_in_case_is_refused(node, issuer):
     role = new_role(node, statement("Allow", issuer.arn))
     for claims in ({"ref": "a", "REF": "b"}, {"Sub": "other"}):
         with refusal("InvalidIdentityToken", containing=["differ only in case"]):
             issuer.assume(role, **claims)
 
 
-def test_a_claim_fills_no_key_of_a_service_or_of_another_issuer(node, signer, issuer):
+def test_claim_cannot_set_a_condition_key_of_a_service_or_another_issuer(node, signer, issuer):
     service = Issuer(node, signer, "aws")
     for key in ("SourceVpc", "Ec2InstanceSourceVpc", "PrincipalTag/team"):
         role = new_role(node, statement("Allow", service.arn, {"StringEquals": {f"aws:{key}": "x"}}))
@@ -151,7 +153,7 @@ def test_an_issuer_keeps_its_trailing_slash_and_its_port(node, signer, port, pat
 
 
 @pytest.mark.parametrize(("registered", "written"), [("/t/", "/t"), ("/t", "/t/"), ("/t", ":443/t")])
-def test_a_deny_counts_in_either_spelling(node, signer, registered, written):
+def test_deny_applies_to_either_issuer_spelling(node, signer, registered, written):
     host = new_host()
     issuer, other = Issuer(node, signer, host + registered), host + written
     for deny in (
@@ -164,7 +166,7 @@ def test_a_deny_counts_in_either_spelling(node, signer, registered, written):
 
 
 @pytest.mark.parametrize(("denied", "asked"), [("", "/"), ("/", "")])
-def test_a_deny_of_a_provider_holds_for_either_spelling(node, denied, asked):
+def test_deny_on_a_provider_arn_applies_to_either_spelling(node, denied, asked):
     host, admin = new_host(), user(node, "iam:*")
     deny = {"Effect": "Deny", "Action": "iam:*", "Resource": PROVIDERS + host + denied}
     node.client(service="iam").put_user_policy(UserName=admin.arn.rpartition("/")[2], PolicyName="not", PolicyDocument=policy(deny))
@@ -172,7 +174,7 @@ def test_a_deny_of_a_provider_holds_for_either_spelling(node, denied, asked):
     assert [outcome(create, Url=f"https://{name}{asked}") for name in (host, new_host())] == ["AccessDenied", "ok"]
 
 
-def test_other_policies_know_both_spellings_too(node, signer, secret):
+def test_identity_policies_match_both_issuer_spellings(node, signer, secret):
     issuer, iam = Issuer(node, signer, f"{new_host()}/t/"), node.client(service="iam")
     role = new_role(node, statement("Allow", issuer.arn))
     session = issuer.assume(role)["Credentials"]
@@ -191,10 +193,10 @@ def test_other_policies_know_both_spellings_too(node, signer, secret):
     assert outcome(as_somebody(node, session, "iam").delete_open_id_connect_provider, OpenIDConnectProviderArn=issuer.arn[:-1]) == "AccessDenied"
 
 
-# ---------------------------------------------------------------- issuers that the public shares
+# ---------------------------------------------------------------- public issuers, which anyone can get a token from
 
 
-def test_google_is_named_by_its_host(node, signer):
+def test_google_principal_is_its_host_name(node, signer):
     google = Issuer(node, signer, GOOGLE)
     role = new_role(node, statement("Allow", GOOGLE, {"NumericEquals": {f"{GOOGLE}:google/organization_number": "42"}}))
     assert [google.answer(role, google={"organization_number": number}) for number in (42, 43)] == ["ok", "AccessDenied"]
@@ -208,21 +210,21 @@ def test_google_is_named_by_its_host(node, signer):
     (GOOGLE, {}),
     ("*", {}),
 ])
-def test_a_trust_policy_for_a_public_issuer_must_restrict_who_gets_in(node, provider, condition):
+def test_trust_policy_for_a_public_issuer_must_restrict_callers(node, provider, condition):
     name = new_role(node, statement("Allow", PROVIDERS + GITHUB, {"StringLike": {f"{GITHUB}:sub": "repo:acme/*"}})).split("/")[-1]
-    opened = statement("Allow", provider, condition)
-    sentence = ["every token of every provider" if provider == "*" else "which is not scoped to all"]
-    with refusal("MalformedPolicyDocument", containing=sentence):
-        new_role(node, opened)
-    with refusal("MalformedPolicyDocument", containing=sentence):
-        node.client(service="iam").update_assume_role_policy(RoleName=name, PolicyDocument=policy(opened))
+    unrestricted = statement("Allow", provider, condition)
+    expected = ["every token of every provider" if provider == "*" else "which is not scoped to all"]
+    with refusal("MalformedPolicyDocument", containing=expected):
+        new_role(node, unrestricted)
+    with refusal("MalformedPolicyDocument", containing=expected):
+        node.client(service="iam").update_assume_role_policy(RoleName=name, PolicyDocument=policy(unrestricted))
 
 
-# ---------------------------------------------------------------- what the last release stored
+# ---------------------------------------------------------------- data stored by release 0.8
 
 
 @LONG
-def test_stored_providers_and_trust_policies_outlast_the_upgrade(make_node, signer, tmp_path: Path):
+def test_stored_providers_and_trust_policies_survive_the_upgrade(make_node, signer, tmp_path: Path):
     old = previous("--0.8")
     node = make_node(tmp_path, binary=old, options=WATCHED).start()
     entra, github, google = (Issuer(node, signer, name) for name in ("sts.example.org/tenant/", GITHUB, GOOGLE))
@@ -245,7 +247,7 @@ def test_stored_providers_and_trust_policies_outlast_the_upgrade(make_node, sign
     restricted = policy(statement("Allow", github.arn, {"StringLike": {f"{GITHUB}:sub": "repo:acme/*"}}))
     iam.update_assume_role_policy(RoleName=unrestricted.split("/")[-1], PolicyDocument=restricted)
     wait_for_no_finding(node, "role-public")
-    # While the node can go back, providers are made as the last release makes them.
+    # While a rollback is still possible, providers are created in the old release's format.
     assert Issuer(node, signer, "held.example.org/").arn == f"{PROVIDERS}held.example.org"
     with refusal("ValidationError", containing=["upgrade to release 0.9.0"]):
         iam.create_open_id_connect_provider(Url="https://held.example.org:8443")

@@ -1,4 +1,4 @@
-"""Nodes of two releases in one cluster: one after the other gets the new program while clients work, and goes back as long as the upgrade is held."""
+"""Rolling upgrades of a cluster under client load. Nodes can be rolled back for as long as the upgrade is held."""
 from __future__ import annotations
 
 from collections.abc import Iterator
@@ -28,7 +28,7 @@ def old(request: pytest.FixtureRequest) -> str:
 
 @pytest.fixture
 def cluster(tmp_path: Path, old: str) -> Iterator[Cluster]:
-    """All nodes have the release before this one."""
+    """A cluster whose nodes all run the older release."""
     made = Cluster(tmp_path, binary=old, options=findings.WATCHED)
     try:
         yield made.start()
@@ -51,24 +51,25 @@ def upgrade(node: Node, *options: str) -> str:
 
 
 @pytest.mark.timeout(600)
-def test_every_node_changes_its_release_under_load_and_goes_back_while_it_is_held(cluster: Cluster, old: str) -> None:
+def test_rolling_upgrade_under_load_can_be_rolled_back_while_held(cluster: Cluster, old: str) -> None:
     new = executable()
     first, *_, last = cluster.nodes
     before = status(new, first)
     level, release = before.get("level", 0), before["nodes"][0]["version"]
-    # A node of the first release cannot be told, but finds the word when it is a new one.
+    # A first-release node cannot process the hold request, but reads the hold file once it restarts with the new
+    # release.
     assert "held" in upgrade(last, "--hold")
     load = Load(cluster)
     load.goes_on()
     change_release(cluster, first, new, load)
-    told = upgrade(first)
-    assert f"is at release {release}" in told and f"Node 2 has release {release}" in told and "Node 1 has" not in told
+    output = upgrade(first)
+    assert f"is at release {release}" in output and f"Node 2 has release {release}" in output and "Node 1 has" not in output
     early = conclave("cluster", "upgrade", "--activate", "--data-dir", first.data)
     assert early.returncode == 1 and f"Node 2 has release {release}" in early.stdout
     assert "held" in upgrade(first, "--hold")
     for node in cluster.nodes[1:]:
         change_release(cluster, node, new, load)
-    # Whoever leads has had the time.
+    # Every node now runs the new release, so only the hold has kept the leader from activating the upgrade.
     wait_for(lambda: read_status(first.data)["upgrade_held"], START_SECONDS, "the first node to hear that the upgrade is held")
     assert "--activate" in upgrade(first)
     load.goes_on()
@@ -81,13 +82,13 @@ def test_every_node_changes_its_release_under_load_and_goes_back_while_it_is_hel
     assert "nothing to do" in findings.follow(findings.wait_for_finding(first, "upgrade-held"))
     findings.wait_for_no_finding(first, "upgrade-held")
     load.goes_on()
-    # A node has a hash from the first 64th entry after its start on.
+    # After a start, a node has no state hash until it applies an entry whose index is a multiple of 64.
     wait_for(lambda: all("state_hash" in row for row in read_status(last.data)["nodes"]), START_SECONDS, "each node to hash its state", every=0.2)
     load.end()
     wait_for(lambda: has_one_state(read_status(last.data)), START_SECONDS, "one state", every=0.2)
     seen = status(new, last)
     assert (seen["level"], [row["version"] for row in seen["nodes"]]) == (LEVEL, [VERSION] * 3)
-    # No false alarm, though the old release has written to files with checksums.
+    # Verification must report no damage, although the old release has written to checksummed files.
     assert conclave("cluster", "verify", "--data-dir", last.data).returncode == 0
     assert not any("state-d" in line["code"] for node in cluster.nodes for line in findings.logged(node))
     assert not any((node.data / "state-damage").exists() for node in cluster.nodes)
@@ -95,7 +96,7 @@ def test_every_node_changes_its_release_under_load_and_goes_back_while_it_is_hel
 
 @LONG
 @pytest.mark.timeout(300)
-def test_what_is_new_begins_by_itself_and_keeps_old_programs_out(cluster: Cluster, old: str) -> None:
+def test_upgrade_activates_automatically_and_old_releases_cannot_join(cluster: Cluster, old: str) -> None:
     for node in cluster.nodes:
         assert node.stop() == 0
         node.binary = executable()

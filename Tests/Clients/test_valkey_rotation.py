@@ -1,4 +1,6 @@
-"""The ready-made function for Valkey and Redis, on real servers: through a node and a runner, and its program alone."""
+"""The built-in rotation function for Valkey and Redis, against real servers: through a node and a runner, and by
+running `conclave-database` directly.
+"""
 from __future__ import annotations
 
 import json
@@ -50,13 +52,13 @@ def conclave(authority: Authority, tmp_path_factory: pytest.TempPathFactory) -> 
 
 
 class Secret:
-    """With a function of its own."""
+    """A secret that holds `login`, with a rotation function of its own."""
 
     def __init__(self, node: Node, login: Login, administrator: Login | None) -> None:
         self.node, self.client, self.name = node, node.client(), new_name("cache")
-        keeper = administrator and self.client.create_secret(Name=new_name(), SecretString=json.dumps(administrator))["Name"]
-        self.client.create_secret(Name=self.name, SecretString=json.dumps(login.but(masterarn=keeper)))
-        reading = ["--read-secret", keeper] if keeper else []
+        admin_secret = administrator and self.client.create_secret(Name=new_name(), SecretString=json.dumps(administrator))["Name"]
+        self.client.create_secret(Name=self.name, SecretString=json.dumps(login.but(masterarn=admin_secret)))
+        reading = ["--read-secret", admin_secret] if admin_secret else []
         made = command(node, "function", "create", self.name, "--kind", "valkey", "--secret", self.name, *reading)
         assert made.returncode == 0, made.stderr
         self.function = made.stdout.strip()
@@ -77,8 +79,8 @@ class Secret:
         return self.read()
 
 
-def step(server: Server, action: str, current: Login, administrator: Login | None, *, fails: bool = False, **more: object) -> str:
-    """What the runner's program says."""
+def run_step(server: Server, action: str, current: Login, administrator: Login | None, *, fails: bool = False, **more: object) -> str:
+    """Runs one rotation step in `conclave-database`, and returns the message that it reports."""
     request = {"engine": "valkey", "users": "single", "action": action, "current": current, "administrator": administrator, **more}
     done = subprocess.run(
         [Path(executable()).with_name("conclave-database")], input=json.dumps(request), env={"SSL_CERT_FILE": str(server.servers.authority.file)},
@@ -92,20 +94,20 @@ def step(server: Server, action: str, current: Login, administrator: Login | Non
 def rotate(server: Server, current: Login, administrator: Login | None, *earlier: Login) -> Login:
     pending = current.but(password=new_value())
     for action in ("check", "set", "set", "test"):
-        step(server, action, current, administrator, versions=earlier, pending=None if action == "check" else pending)
+        run_step(server, action, current, administrator, versions=earlier, pending=None if action == "check" else pending)
     return pending
 
 
 def refusal(server: Server, current: Login, administrator: Login | None) -> str:
-    """The check and setSecret fail in the same words, and change no user."""
+    """Checks that the check and setSecret both fail with the same message and change no user. Returns the message."""
     before = server.run("ACL", "LIST")
-    said = step(server, "check", current, administrator, fails=True)
-    assert step(server, "set", current, administrator, fails=True, pending=current.but(password=new_value())) == said
+    message = run_step(server, "check", current, administrator, fails=True)
+    assert run_step(server, "set", current, administrator, fails=True, pending=current.but(password=new_value())) == message
     assert server.run("ACL", "LIST") == before
-    return said
+    return message
 
 
-def test_the_current_and_the_previous_password_log_in_also_after_a_restart(conclave: Node, server: Server) -> None:
+def test_current_and_previous_passwords_work_after_a_restart(conclave: Node, server: Server) -> None:
     logins = [server.new_user()]
     rights = server.rights(logins[0])
     secret = Secret(conclave, logins[0], server.administrator)
@@ -122,7 +124,7 @@ def test_the_current_and_the_previous_password_log_in_also_after_a_restart(concl
     assert not [login for login in logins if login["password"].encode() in kept]
 
 
-def test_an_administrator_rotates_itself_and_edits_of_the_secret_leave_no_password_behind(conclave: Node, server: Server) -> None:
+def test_administrator_rotates_itself_and_secret_edits_leave_no_stale_password(conclave: Node, server: Server) -> None:
     first = server.new_user(*RIGHTS)
     secret = Secret(conclave, first, None)
     second = secret.rotate()
@@ -144,7 +146,7 @@ def test_an_old_version_under_a_disabled_key_does_not_stop_a_rotation(conclave: 
     assert server.accepts(secret.rotate())
 
 
-def test_a_check_follows_the_cause_while_the_rotation_fails(conclave: Node, server: Server) -> None:
+def test_check_reports_the_cause_of_a_failing_rotation_until_it_is_fixed(conclave: Node, server: Server) -> None:
     login = server.new_user("off")
     secret = Secret(conclave, login, server.administrator)
     failure = secret.begin("stepFailed")
@@ -157,7 +159,7 @@ def test_a_check_follows_the_cause_while_the_rotation_fails(conclave: Node, serv
     assert secret.begin("succeeded")["VersionId"] == failure["VersionId"] and server.accepts(secret.read())
 
 
-def test_a_user_whose_passwords_do_not_decide_is_refused_without_a_login(server: Server) -> None:
+def test_unsuitable_user_is_refused_without_a_login_attempt(server: Server) -> None:
     users = {
         "has nopass": server.new_user("nopass"), "is off": server.new_user("off"), "has no user": server.login("nobody"),
         "does not have the password of AWSCURRENT": server.new_user().but(password=new_value()),
@@ -167,13 +169,13 @@ def test_a_user_whose_passwords_do_not_decide_is_refused_without_a_login(server:
     assert server.refusals() == []
 
 
-def test_each_missing_right_is_named_before_a_password_changes(server: Server) -> None:
+def test_each_missing_permission_is_reported_before_a_password_changes(server: Server) -> None:
     login = server.new_user()
     for right in ("info", "config|get", "client|list", "acl|getuser", "acl|setuser", "acl|save"):
         administrator = server.new_user(*RIGHTS, "-" + right)
         for action in ("check", "set"):
-            said = step(server, action, login, administrator, fails=True, pending=login.but(password=new_value()))
-            assert said.startswith("Rights failed") and right.upper().replace("|", " ") in said
+            message = run_step(server, action, login, administrator, fails=True, pending=login.but(password=new_value()))
+            assert message.startswith("Rights failed") and right.upper().replace("|", " ") in message
     assert "Rights failed" in refusal(server, login, None)
     assert server.definition(login)["passwords"] == [digest(login["password"])]
 
@@ -181,17 +183,17 @@ def test_each_missing_right_is_named_before_a_password_changes(server: Server) -
 def test_a_server_that_cannot_save_keeps_its_passwords(server: Server) -> None:
     login = server.new_user()
     server.users.parent.rename(server.folder / "elsewhere")
-    assert "ACL SAVE" in step(server, "set", login, server.administrator, fails=True, pending=login.but(password=new_value()))
+    assert "ACL SAVE" in run_step(server, "set", login, server.administrator, fails=True, pending=login.but(password=new_value()))
     assert server.definition(login)["passwords"] == [digest(login["password"])]
 
 
 @LONG
 @pytest.mark.parametrize("aclfile", [True, False], ids=["aclfile", "config rewrite"])
-def test_the_password_of_requirepass_ends_for_good(servers: Servers, aclfile: bool) -> None:
+def test_rotated_requirepass_password_stays_invalid_after_a_restart(servers: Servers, aclfile: bool) -> None:
     password = new_value()
     server = servers.start(f'requirepass "{password}"', aclfile=aclfile)
     first, administrator = server.login("default", password), server.administrator
-    # An ACL file that lacks the default user overrides requirepass.
+    # Set requirepass again, because an ACL file without the default user overrides it.
     server.run("CONFIG", "SET", "requirepass", "other")
     server.run("CONFIG", "SET", "requirepass", password)
     if not aclfile:
@@ -204,31 +206,31 @@ def test_the_password_of_requirepass_ends_for_good(servers: Servers, aclfile: bo
 
 
 @LONG
-def test_replicas_must_be_named_and_get_the_password(servers: Servers) -> None:
+def test_replicas_must_be_listed_and_receive_the_new_password(servers: Servers) -> None:
     primary = servers.start()
     middle = servers.start(f"replicaof 127.0.0.1 {primary.port}")
     wait_for(lambda: "master_link_status:up" in middle.run("INFO"), 60, "the first replica")
     last = servers.start(f"replicaof 127.0.0.1 {middle.port}")
     wait_for(lambda: "master_link_status:up" in last.run("INFO"), 60, "the second replica")
-    login, keeper = primary.new_user(), primary.administrator
-    assert "has replicas that are not named" in refusal(primary, login, keeper)
-    assert "has replicas that are not named" in refusal(primary, login, keeper.but(servers=middle.address))
+    login, admin = primary.new_user(), primary.administrator
+    assert "has replicas that are not named" in refusal(primary, login, admin)
+    assert "has replicas that are not named" in refusal(primary, login, admin.but(servers=middle.address))
     assert "is a replica of" in refusal(last, login.but(port=last.port), last.administrator)
-    assert "are the same server" in refusal(primary, login, keeper.but(servers=f"{middle.address},localhost:{middle.port}"))
-    keeper = keeper.but(servers=f"{primary.address}, {middle.address},{last.address}")
-    assert f"{middle.address} has no user" in refusal(primary, login, keeper)
+    assert "are the same server" in refusal(primary, login, admin.but(servers=f"{middle.address},localhost:{middle.port}"))
+    admin = admin.but(servers=f"{primary.address}, {middle.address},{last.address}")
+    assert f"{middle.address} has no user" in refusal(primary, login, admin)
     middle.add(login)
     last.add(login)
-    second = rotate(primary, login, keeper)
-    # As a replica that was set up from an old file.
+    second = rotate(primary, login, admin)
+    # Simulates a replica that was set up from an outdated ACL file.
     last.add(login, "resetpass", "#" + digest(login["password"]))
-    third = rotate(primary, second, keeper, login)
+    third = rotate(primary, second, admin, login)
     assert [[each.accepts(one) for one in (login, second, third)] for each in (primary, middle, last)] == [[False, True, True]] * 3
     last.stop()
-    assert refusal(primary, third, keeper).startswith(f"Network failed: the administrator at {last.address}")
+    assert refusal(primary, third, admin).startswith(f"Network failed: the administrator at {last.address}")
 
 
-def test_every_node_of_a_cluster_must_be_named(servers: Servers) -> None:
+def test_every_cluster_node_must_be_listed(servers: Servers) -> None:
     one, other = (servers.start("cluster-enabled yes", tls=False) for _ in range(2))
     one.run("CLUSTER", "MEET", "127.0.0.1", other.port, other.bus)
     ids = [each.run("CLUSTER", "MYID") for each in (one, other)]
@@ -240,7 +242,7 @@ def test_every_node_of_a_cluster_must_be_named(servers: Servers) -> None:
 
 
 @LONG
-def test_the_entry_of_a_replaced_cluster_node_does_not_stop_a_rotation(servers: Servers) -> None:
+def test_stale_entry_of_a_replaced_cluster_node_does_not_block_rotation(servers: Servers) -> None:
     one, other = (servers.start("cluster-enabled yes", tls=False) for _ in range(2))
 
     def meet() -> None:
@@ -260,7 +262,7 @@ def test_the_entry_of_a_replaced_cluster_node_does_not_stop_a_rotation(servers: 
     assert one.accepts(new) and other.accepts(new) and "noaddr" in one.run("CLUSTER", "NODES")
 
 
-def test_the_user_of_replication_or_of_a_sentinel_is_not_rotated(servers: Servers) -> None:
+def test_replication_and_sentinel_users_are_not_rotated(servers: Servers) -> None:
     server = servers.start(tls=False)
     login = server.new_user("&*", "+@all")
     server.run("CONFIG", "SET", "masteruser", login["username"], "masterauth", login["password"])
@@ -271,42 +273,42 @@ def test_the_user_of_replication_or_of_a_sentinel_is_not_rotated(servers: Server
         f'sentinel auth-pass main "{login["password"]}"', tls=False, is_sentinel=True)
     wait_for(lambda: "name=sentinel-" in server.run("CLIENT", "LIST", "TYPE", "pubsub"), 60, "the Sentinel to subscribe")
     assert "a Sentinel logs in" in refusal(server, login, server.administrator)
-    assert "is a Sentinel" in step(sentinel, "check", sentinel.login("root", servers.root), None, fails=True)
+    assert "is a Sentinel" in run_step(sentinel, "check", sentinel.login("root", servers.root), None, fails=True)
 
 
-def test_tls_is_verified_and_left_out_only_on_request_or_on_this_machine(servers: Servers, tmp_path: Path) -> None:
+def test_tls_is_verified_and_skipped_only_on_request_or_for_loopback(servers: Servers, tmp_path: Path) -> None:
     plain, secure = servers.start(tls=False), servers.start("bind 127.0.0.1 127.0.0.2")
     for server, words in ((plain, "not encrypted"), (secure, "TLS, verified")):
-        assert words in step(server, "check", server.new_user(*RIGHTS).but(ssl=None), None)
+        assert words in run_step(server, "check", server.new_user(*RIGHTS).but(ssl=None), None)
     login = secure.new_user(*RIGHTS)
-    assert "TLS, verified" in step(secure, "check", login.but(host="localhost"), None)
+    assert "TLS, verified" in run_step(secure, "check", login.but(host="localhost"), None)
     assert "IP address mismatch" in refusal(secure, login.but(host="127.0.0.2"), None)
-    assert step(secure, "check", login.but(ssl=False), None, fails=True).startswith("Connection failed")
+    assert run_step(secure, "check", login.but(ssl=False), None, fails=True).startswith("Connection failed")
     secure.run("CONFIG", "SET", "tls-auth-clients", "yes")
-    assert "tls-auth-clients" in step(secure, "check", login, None, fails=True)
+    assert "tls-auth-clients" in run_step(secure, "check", login, None, fails=True)
     servers.authority = Authority(tmp_path)
-    assert "--trust-file" in step(secure, "check", login, None, fails=True)
+    assert "--trust-file" in run_step(secure, "check", login, None, fails=True)
 
 
 def test_a_secret_cannot_send_the_administrators_password_elsewhere(server: Server) -> None:
-    login, keeper = server.new_user(), server.administrator
-    assert "belongs into the administrator's secret" in refusal(server, login.but(servers=server.address), keeper)
-    assert "another host or port" in refusal(server, login.but(host="localhost"), keeper)
-    assert "would lose its password" in refusal(server, keeper, keeper)
+    login, admin = server.new_user(), server.administrator
+    assert "belongs in the administrator's secret" in refusal(server, login.but(servers=server.address), admin)
+    assert "another host or port" in refusal(server, login.but(host="localhost"), admin)
+    assert "would lose its password" in refusal(server, admin, admin)
     for wrong in ("127.0.0.1", "::1", "/tmp/socket:1", "127.0.0.1:0", ["127.0.0.1:1"]):
-        assert '"servers"' in refusal(server, login, keeper.but(servers=wrong))
-    assert "another user" in step(server, "set", login, keeper, fails=True, pending=login.but(username="root"))
+        assert '"servers"' in refusal(server, login, admin.but(servers=wrong))
+    assert "another user" in run_step(server, "set", login, admin, fails=True, pending=login.but(username="root"))
 
 
-def test_any_password_and_name_stay_text(server: Server) -> None:
+def test_special_characters_in_names_and_passwords_are_not_interpreted(server: Server) -> None:
     login = server.add(server.login("*é'$3", new_value() + " \r\n\"'\\é"))
     pending = login.but(password="nopass\r\n" + new_value())
     for action in ("set", "test"):
-        step(server, action, login, server.administrator, pending=pending)
+        run_step(server, action, login, server.administrator, pending=pending)
     assert server.accepts(pending) and not server.accepts(login.but(password="other"))
 
 
-def test_a_runner_of_the_release_before_says_that_it_lacks_the_function(own_node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_older_runner_reports_that_the_function_is_unknown(own_node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     old = release.previous("--0.8")
     monkeypatch.setattr("support.runner.executable", lambda: old)
     client, name = own_node.client(), new_name()

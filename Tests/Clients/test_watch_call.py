@@ -1,4 +1,4 @@
-"""WatchSecrets on the wire: what it tells, to whom, and what its cursors survive."""
+"""The WatchSecrets API: which changes it reports to which callers, and when its cursors stay valid."""
 from __future__ import annotations
 
 import base64
@@ -13,7 +13,7 @@ import pytest
 from support.audit import metrics, records, told
 from support.cluster import Cluster
 from support.functions import policy
-from support.keys import Somebody, let, make_key, neighbour, user
+from support.keys import Identity, let, make_key, neighbour, user
 from support.marks import LONG
 from support.node import Node, executable, new_name, new_token, with_options
 from support.operator import conclave
@@ -29,9 +29,9 @@ READ = "secretsmanager:GetSecretValue"
 
 
 class Watcher:
-    """A client that keeps its cursor."""
+    """A WatchSecrets client that keeps its cursor between calls."""
 
-    def __init__(self, node: Node, who: Somebody | None = None, **members: Any) -> None:
+    def __init__(self, node: Node, who: Identity | None = None, **members: Any) -> None:
         self.node, self.who, self.members = node, who, members
         first = self.ask()
         assert (first.status, first.json.get("Changes"), first.json.get("ReadAgain")) == (200, [], True), first.body
@@ -49,10 +49,10 @@ class Watcher:
         return self.node.send(self.request(**more))
 
     def begin(self, seconds: int = 60) -> Any:
-        """The connection on which a call waits."""
-        before, connection = waiting(self.node), self.node.connect()
+        """Starts a long poll, and returns its connection once the node counts the call as waiting."""
+        before, connection = watcher_count(self.node), self.node.connect()
         connection.send(self.request(WaitSeconds=seconds))
-        wait_for(lambda: waiting(self.node) > before, 30, "the call to wait")
+        wait_for(lambda: watcher_count(self.node) > before, 30, "the call to wait")
         return connection
 
     def take(self, answer: Answer) -> list[dict]:
@@ -65,24 +65,24 @@ class Watcher:
             return self.take(connection.read_answer())
 
     def names(self) -> list[str]:
-        """Of what has changed by now; with a minus if it is deleted."""
+        """Returns the names of the secrets that changed since the last call. Deleted secrets have a "-" prefix."""
         return [("-" if change.get("Deleted") else "") + change["Name"] for change in self.take(self.ask())]
 
 
-def waiting(node: Node) -> float:
+def watcher_count(node: Node) -> float:
     return metrics(node)["conclave_watchers"]
 
 
-def allow(node: Node, who: Somebody, *statements: dict) -> None:
+def allow(node: Node, who: Identity, *statements: dict) -> None:
     node.client(service="iam").put_user_policy(UserName=who.arn.split("/")[-1], PolicyName="work", PolicyDocument=policy(*statements))
 
 
-def reads(**more: Any) -> dict:
+def read_statement(**more: Any) -> dict:
     return {"Effect": "Allow", "Action": READ, "Resource": "*", **more}
 
 
-def session(node: Node) -> Somebody:
-    return Somebody(node, "", node.client(service="sts").get_session_token()["Credentials"])
+def session(node: Node) -> Identity:
+    return Identity(node, "", node.client(service="sts").get_session_token()["Credentials"])
 
 
 @pytest.fixture(scope="module")
@@ -102,7 +102,7 @@ def folder() -> str:
     return new_name() + "/"
 
 
-def test_a_change_ends_the_wait_and_only_that_answer_is_on_record(home, folder, value):
+def test_change_ends_the_long_poll_and_only_that_response_is_audited(home, folder, value):
     sm, name = home.client(), folder + "db"
     first = sm.create_secret(Name=name, SecretString="first")
     watcher, bystander = Watcher(home, SecretIds=[name]), Watcher(home, SecretIds=[name + "2"], Prefixes=[folder + "other/"])
@@ -111,17 +111,17 @@ def test_a_change_ends_the_wait_and_only_that_answer_is_on_record(home, folder, 
         connection, wakeups = watcher.begin(), metrics(home)["conclave_watch_wakeups_total"]
         second = sm.put_secret_value(SecretId=name, SecretString=value)["VersionId"]
         (change,) = watcher.finish(connection)
-        assert (waiting(home), metrics(home)["conclave_watch_wakeups_total"]) == (1, wakeups + 1)
+        assert (watcher_count(home), metrics(home)["conclave_watch_wakeups_total"]) == (1, wakeups + 1)
     assert change.pop("ChangedDate") == pytest.approx(sm.describe_secret(SecretId=name)["LastChangedDate"].timestamp(), abs=0.002)
     assert change == {
         "ARN": first["ARN"], "Name": name, "VersionId": second, "VersionIdsToStages": {first["VersionId"]: ["AWSPREVIOUS"], second: ["AWSCURRENT"]}}
-    wait_for(lambda: waiting(home) == 0, 30, "the call of a client that has gone to end")
+    wait_for(lambda: watcher_count(home) == 0, 30, "the call of a client that has gone to end")
     (record,) = records(home, "--action", "WatchSecrets")
     assert first["ARN"] in json.dumps(record) and record["readOnly"]
     assert metrics(home)['conclave_request_duration_seconds_count{service="conclave",operation="WatchSecrets"}'] == 0
 
 
-def test_the_life_of_a_secret(home, folder):
+def test_create_update_delete_and_restore_are_reported_but_reads_are_not(home, folder):
     sm, name = home.client(), folder + "s"
     watcher = Watcher(home, Prefixes=[folder])
     arn = sm.create_secret(Name=name, SecretString="a")["ARN"]
@@ -139,16 +139,16 @@ def test_the_life_of_a_secret(home, folder):
     assert (watcher.names(), by_arn.names()) == (["-" + name, name], ["-" + name])
 
 
-def test_many_changes_come_in_pages(home, folder):
+def test_many_changes_are_paginated(home, folder):
     watcher, names = Watcher(home, Prefixes=[folder]), [f"{folder}{number}" for number in range(260)]
     for name in names:
         assert home.call("CreateSecret", {"Name": name, "ClientRequestToken": new_token()}).status == 200
     assert [watcher.names() for _ in range(3)] == [names[:250], names[250:], []]
 
 
-def test_only_readable_secrets_and_versions_are_told(home, folder):
+def test_only_readable_secrets_and_versions_are_reported(home, folder):
     sm, reader = home.client(), user(home)
-    allow(home, reader, reads(Condition={"StringEquals": {"aws:ResourceTag/team": "a", "secretsmanager:VersionStage": "AWSCURRENT"}}))
+    allow(home, reader, read_statement(Condition={"StringEquals": {"aws:ResourceTag/team": "a", "secretsmanager:VersionStage": "AWSCURRENT"}}))
     watcher, tags = Watcher(home, reader, Prefixes=[folder]), [{"Key": "team", "Value": "a"}]
     connection = watcher.begin()
     sm.create_secret(Name=folder + "other", SecretString="a")
@@ -162,37 +162,37 @@ def test_only_readable_secrets_and_versions_are_told(home, folder):
     assert watcher.names() == [f"-{folder}ours"]
 
 
-def test_another_account_hears_only_of_what_is_shared(home, folder):
-    sm, stranger = home.client(), neighbour(home)
-    key = make_key(home, let(stranger.arn, "kms:Decrypt"))
+def test_another_account_sees_changes_only_to_shared_secrets(home, folder):
+    sm, outsider = home.client(), neighbour(home)
+    key = make_key(home, let(outsider.arn, "kms:Decrypt"))
     arns = [sm.create_secret(Name=folder + name, SecretString="a", KmsKeyId=key)["ARN"] for name in ("shared", "private")]
-    sm.put_resource_policy(SecretId=arns[0], ResourcePolicy=policy(let(stranger.arn, READ)))
-    watcher = Watcher(home, stranger, SecretIds=arns, Prefixes=[""])
+    sm.put_resource_policy(SecretId=arns[0], ResourcePolicy=policy(let(outsider.arn, READ)))
+    watcher = Watcher(home, outsider, SecretIds=arns, Prefixes=[""])
     for arn in arns:
         sm.put_secret_value(SecretId=arn, SecretString="b")
     assert watcher.names() == [folder + "shared"]
     assert watcher.ask(Cursor=Watcher(home, Prefixes=[""]).members["Cursor"]).json["ReadAgain"]
 
 
-def test_no_waiting_call_hears_of_a_change_after_a_revocation(home, folder):
+def test_waiting_calls_get_no_changes_after_access_is_revoked(home, folder):
     sm, iam, name = home.client(), home.client(service="iam"), folder + "s"
     sm.create_secret(Name=name, SecretString="a")
     kept, by_policy, by_secret, by_key, by_deny = (user(home, READ) for _ in range(5))
     watchers = [Watcher(home, who, SecretIds=[name]) for who in (by_policy, by_secret, by_key, by_deny, kept)]
     connections = [watcher.begin(4) for watcher in watchers]
-    allow(home, by_policy, reads(Effect="Deny"))
-    allow(home, by_deny, reads(), reads(Effect="Deny", Action="conclave:WatchSecrets"))
+    allow(home, by_policy, read_statement(Effect="Deny"))
+    allow(home, by_deny, read_statement(), read_statement(Effect="Deny", Action="conclave:WatchSecrets"))
     iam.delete_access_key(UserName=by_key.arn.split("/")[-1], AccessKeyId=by_key.credentials["AccessKeyId"])
     sm.put_resource_policy(SecretId=name, ResourcePolicy=policy(let(by_secret.arn, READ, Effect="Deny")))
     assert len(watchers[-1].finish(connections.pop())) == 1
-    # Not even the time of an answer tells of the change.
-    assert waiting(home) == 4
+    # The other calls keep waiting, so not even their response time reveals the change.
+    assert watcher_count(home) == 4
     answers = [connection.read_answer() for connection in connections]
     assert [answer.json.get("Changes") for answer in answers[:2]] == [[], []]
     assert [answer.code for answer in answers[2:]] == ["UnrecognizedClientException", "AccessDeniedException"]
 
 
-def test_sessions_that_an_operator_ends_hear_no_more_and_cursors_outlive_the_keys(home, folder):
+def test_ended_sessions_get_no_changes_and_cursors_survive_key_rotation(home, folder):
     sm, watcher = home.client(), Watcher(home, session(home), Prefixes=[folder])
     sm.create_secret(Name=folder + "a")
     sm.delete_secret(SecretId=folder + "a", ForceDeleteWithoutRecovery=True)
@@ -207,7 +207,7 @@ def test_sessions_that_an_operator_ends_hear_no_more_and_cursors_outlive_the_key
             connection.read_answer()
 
 
-def test_replicas(regions, folder):
+def test_replica_changes_are_reported_and_cursors_are_per_region(regions, folder):
     sm, name = regions.home.client(), folder + "s"
     watcher = Watcher(regions.away, Prefixes=[folder])
     regions.replicated(name, "a")
@@ -221,10 +221,10 @@ def test_replicas(regions, folder):
     assert watcher.ask(Cursor=Watcher(regions.home, Prefixes=[""]).members["Cursor"]).json["ReadAgain"]
 
 
-def test_cursors_show_nothing_and_bad_input_is_refused(home):
+def test_cursors_are_opaque_and_bad_input_is_refused(home):
     watcher = Watcher(home, Prefixes=[""])
     one, other = (base64.b64decode(watcher.ask().json["Cursor"]) for _ in range(2))
-    # Behind the time at which they were issued, two cursors of one place have nothing in common.
+    # After the header with their issue time, two cursors for the same position must look unrelated.
     assert len(one) == len(other) and sum(a == b for a, b in zip(one[9:], other[9:])) < 8
     assert watcher.ask(Cursor=base64.b64encode(one[:9] + os.urandom(len(one) - 9)).decode()).json["ReadAgain"]
     elsewhere = f"arn:aws:secretsmanager:{AWAY}:{home.account}:secret:s-AbC123"
@@ -239,13 +239,13 @@ def test_a_cursor_does_not_survive_a_restore(regions, folder, tmp_path):
     told(node, "operator", "snapshot", "save", tmp_path / "snapshot")
     watcher = Watcher(node, Prefixes=[folder])
     regions.restore(node, tmp_path / "snapshot")
-    # The new log grows past the cursor.
+    # Grow the restored log beyond the cursor's position.
     for number in range(20):
         node.client().create_secret(Name=f"{folder}{number}")
     assert watcher.ask().json["ReadAgain"]
 
 
-def test_watchers_have_a_limit_of_their_own_and_do_not_delay_the_stop(make_node):
+def test_watchers_have_their_own_limit_and_do_not_delay_shutdown(make_node):
     node = make_node().start(options=[*WATCHED, "--connections-max", "3", "--watchers-max", "4", "--shutdown-grace-seconds", "60"])
     watcher = Watcher(node, Prefixes=[""])
     with ExitStack() as stack:
@@ -259,7 +259,7 @@ def test_watchers_have_a_limit_of_their_own_and_do_not_delay_the_stop(make_node)
 
 
 @LONG
-def test_a_cursor_is_good_on_every_node_until_the_majority_is_lost(tmp_path, folder):
+def test_cursor_is_valid_on_every_node_until_the_cluster_is_recovered(tmp_path, folder):
     cluster = Cluster(tmp_path, options=WATCHED)
     try:
         leader, (one, survivor) = cluster.start().leader_and_others()
@@ -288,7 +288,7 @@ def test_a_cursor_is_good_on_every_node_until_the_majority_is_lost(tmp_path, fol
         cluster.end()
 
 
-def test_the_call_is_unknown_until_the_upgrade_is_finished(make_node):
+def test_watch_is_an_unknown_operation_until_the_upgrade_is_finished(make_node):
     last = previous("--0.8")
     node = make_node(binary=last)
     assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0

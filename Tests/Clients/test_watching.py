@@ -1,4 +1,4 @@
-"""What Deploy/watch has for Prometheus and Grafana, against a live cluster and promtool."""
+"""The Prometheus alerts and Grafana dashboard in Deploy/watch, checked against a live cluster and with promtool."""
 from __future__ import annotations
 
 import json
@@ -32,8 +32,8 @@ def promtool(*arguments: object) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def names_with_a_region(directory: Path) -> set:
-    """The metrics of a node whose cluster is paired with another."""
+def paired_metric_names(directory: Path) -> set:
+    """Returns the metric names of a node whose cluster is paired with another region."""
     directory.mkdir()
     regions = Regions(directory)
     try:
@@ -45,7 +45,7 @@ def names_with_a_region(directory: Path) -> set:
         regions.end()
 
 
-def test_a_running_cluster_has_every_metric_that_is_asked_for(tmp_path: Path) -> None:
+def test_cluster_exports_every_metric_that_alerts_and_dashboard_use(tmp_path: Path) -> None:
     cluster = Cluster(tmp_path, options=["--ops-listen", "127.0.0.1:0", "--audit", "true", "--audit-syslog", f"127.0.0.1:{free_ports(1)[0]}"])
     try:
         node = cluster.start(2).nodes[0]
@@ -59,24 +59,24 @@ def test_a_running_cluster_has_every_metric_that_is_asked_for(tmp_path: Path) ->
         wait_for(lambda: "conclave_snapshot_age_seconds" in names(), 10, "a schedule for snapshots")
         wait_for(lambda: "conclave_findings" in names(), 10, "the advice to add a node")
         wanted = {name for query in QUERIES + [rule["expr"] for rule in RULES] for name in re.findall(r"\bconclave_\w+", query)}
-        assert wanted <= names() | names_with_a_region(tmp_path / "regions")
+        assert wanted <= names() | paired_metric_names(tmp_path / "regions")
     finally:
         cluster.end()
 
 
 @LONG
-def test_alerts_ring_when_they_should() -> None:
+def test_alert_rules_pass_their_promtool_tests() -> None:
     promtool("test", "rules", WATCH / "alerts.test.yaml")
 
 
-def test_the_dashboard_asks_what_prometheus_understands(tmp_path: Path) -> None:
-    questions = [query.replace("$cluster", ".*").replace("$__rate_interval", "5m") for query in QUERIES]
-    rules = [{"record": f"question:{number}", "expr": question} for number, question in enumerate(questions)]
+def test_dashboard_queries_are_valid_promql(tmp_path: Path) -> None:
+    expressions = [query.replace("$cluster", ".*").replace("$__rate_interval", "5m") for query in QUERIES]
+    rules = [{"record": f"question:{number}", "expr": expression} for number, expression in enumerate(expressions)]
     (tmp_path / "rules.yaml").write_text(yaml.safe_dump({"groups": [{"name": "dashboard", "rules": rules}]}))
     promtool("check", "rules", tmp_path / "rules.yaml")
 
 
-def test_each_alert_has_its_entry_and_each_entry_its_alert() -> None:
+def test_alerts_and_runbook_entries_match() -> None:
     page = "docs/troubleshooting.md"
     entries = re.findall(r"^### (Conclave\w+)$", (REPOSITORY / page).read_text(), re.MULTILINE)
     assert sorted(entries) == sorted({rule["alert"] for rule in RULES})

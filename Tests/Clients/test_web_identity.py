@@ -1,4 +1,6 @@
-"""Programs without a key take a role by a token of their platform: the SDKs do it by themselves, and so does `conclave agent`."""
+"""Workloads without an access key assume a role with their platform's OIDC token. The SDKs and `conclave agent` do this
+automatically.
+"""
 from __future__ import annotations
 
 import json
@@ -34,7 +36,7 @@ def document(**statement: Any) -> str:
 
 
 class Platform:
-    """A provider that the cluster knows, and a role for its service account `app`, which may read one secret."""
+    """A registered OIDC provider, and a role for its service account `app` that may read one secret."""
 
     def __init__(self, node: Node, folder: Path) -> None:
         self.node, self.folder = node, folder
@@ -58,7 +60,7 @@ class Platform:
         return conclave("access", "provider-keys", self.arn, *(source or [self.provider.key_set]), "--data-dir", self.node.data, **options)
 
     def environment(self, token: str) -> dict:
-        """What a pod has, and no other way to get credentials."""
+        """Returns a pod's environment, in which the token file is the only source of credentials."""
         file = self.folder / "token"
         file.write_text(f"{token}\n")  # as `echo` writes it
         return plain_environment(
@@ -90,7 +92,7 @@ def platform(node: Node, tmp_path: Path) -> Platform:
     return Platform(node, tmp_path)
 
 
-def test_clients_find_the_token_of_their_platform(platform):
+def test_sdk_cli_and_agent_use_the_web_identity_token_file(platform):
     assert platform.register().returncode == 0
     token = platform.provider.token()
     assert platform.run(sys.executable, "-c", READ_SECRET, platform.secret, token=token) == f"assume-role-with-web-identity {platform.value}"
@@ -100,7 +102,7 @@ def test_clients_find_the_token_of_their_platform(platform):
     assert credentials["AccessKeyId"].startswith("ASIA") and credentials["SessionToken"]
 
 
-def test_other_tokens_are_refused(platform, tmp_path):
+def test_invalid_tokens_are_refused(platform, tmp_path):
     provider, now = platform.provider, int(time.time())
     genuine = provider.token()
     assert platform.refused(genuine) == "InvalidIdentityToken"  # no keys yet
@@ -115,7 +117,7 @@ def test_other_tokens_are_refused(platform, tmp_path):
     assert platform.refused(provider.token(sub="system:serviceaccount:default:other")) == "AccessDenied"
 
 
-def test_keys_are_registered_by_the_operator(platform, tmp_path):
+def test_operator_registers_provider_keys(platform, tmp_path):
     assert "has no keys" in platform.register("--format", "text").stdout
     done = subprocess.run(
         [executable(), "access", "provider-keys", platform.arn, "-", "--data-dir", str(platform.node.data), "--format", "json"],

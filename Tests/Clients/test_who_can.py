@@ -1,4 +1,4 @@
-"""`conclave access who-can` lists those whose real calls succeed, and nobody else."""
+"""`conclave access who-can` lists exactly the principals whose real calls succeed."""
 from __future__ import annotations
 
 import json
@@ -8,7 +8,7 @@ import pytest
 
 from support.functions import policy
 from support.identities import as_somebody
-from support.keys import Somebody, key_policy, let, make_key, neighbour, outcome, user
+from support.keys import Identity, key_policy, let, make_key, neighbour, outcome, user
 from support.marks import LONG
 from support.node import ACCOUNT, new_name
 from support.operator import conclave, refusal
@@ -37,7 +37,7 @@ def who_can(node, secret):
     return entries(local(node, "access", "who-can", secret, "--format", "json"))
 
 
-def grant(found, arn, action=READ):
+def find_grant(found, arn, action=READ):
     return next((one for one in found.get(arn, {"grants": []})["grants"] if action in one["actions"]), None)
 
 
@@ -45,7 +45,7 @@ def name(arn):
     return arn.split("/")[-1]
 
 
-def give(node, who, *statements):
+def put_policy(node, who, *statements):
     node.client(service="iam").put_user_policy(UserName=name(who.arn), PolicyName="work", PolicyDocument=policy(*statements))
 
 
@@ -58,7 +58,8 @@ def trusting(who, *actions, **more):
 
 
 class Scene:
-    """A secret under a key, and one caller of each kind. Each `shuffle` rewrites all policies."""
+    """A secret encrypted with a KMS key, and one caller of each kind. `shuffle` replaces all policies with random ones.
+    """
 
     def __init__(self, node):
         self.node, self.iam, self.name = node, node.client(service="iam"), new_name("")
@@ -71,8 +72,8 @@ class Scene:
         self.iam.put_user_permissions_boundary(UserName=name(self.bounded.arn), PermissionsBoundary=self.boundary)
         role = self.iam.create_role(RoleName=self.name, Path="/apps/", AssumeRolePolicyDocument=policy(trusting(self.plain.arn)))["Role"]["Arn"]
         session = as_somebody(node, self.plain.credentials, "sts").assume_role(RoleArn=role, RoleSessionName="session")
-        root = Somebody(node, ROOT, {"AccessKeyId": node.access_key_id, "SecretAccessKey": node.secret_access_key})
-        self.callers = [root, self.plain, self.member, self.bounded, Somebody(node, role, session["Credentials"]), self.other]
+        root = Identity(node, ROOT, {"AccessKeyId": node.access_key_id, "SecretAccessKey": node.secret_access_key})
+        self.callers = [root, self.plain, self.member, self.bounded, Identity(node, role, session["Credentials"]), self.other]
 
     def shuffle(self, dice):
         conditions = [HERE, ELSEWHERE, *({"StringEquals": {"aws:ResourceTag/team": team}} for team in ("red", "blue"))]
@@ -107,54 +108,54 @@ class Scene:
             SHARE: outcome(who.sm.put_resource_policy, SecretId=self.secret, ResourcePolicy=self.policy) == "ok"}
 
 
-def holds_here(condition):
-    """For a call from the loopback by a caller whose own account allows it."""
+def is_met_locally(condition):
+    """Whether the condition holds for a call from loopback by a caller whose own account allows the call."""
     return any(part in condition for part in ("is in 127.0.0.0/8", "is not in 10.0.0.0/8", "own account allows it"))
 
 
 @LONG
-def test_the_list_agrees_with_real_calls_of_each_principal(node):
+def test_listing_matches_real_calls_of_each_principal(node):
     scene, seen = Scene(node), set()
     for seed in range(20):
         scene.shuffle(random.Random(seed))
         found = who_can(node, scene.secret)
         for who in scene.callers:
             for action, may in scene.may(who).items():
-                listed = grant(found, who.arn, action)
-                assert may == (listed is not None and all(map(holds_here, listed["only_if"]))), (seed, who.arn, action, listed)
+                listed = find_grant(found, who.arn, action)
+                assert may == (listed is not None and all(map(is_met_locally, listed["only_if"]))), (seed, who.arn, action, listed)
                 seen.add((may, listed and bool(listed["only_if"])))
     assert seen == {(True, False), (True, True), (False, True), (False, None)}
 
 
-def test_each_right_names_its_statement_and_its_conditions(node):
+def test_each_grant_names_its_statement_and_conditions(node):
     arn, iam, group = secret(node), node.client(service="iam"), new_name("")
     member, remote_worker, sharer, denied = user(node), user(node), user(node), user(node)
     iam.create_group(GroupName=group)
     iam.put_group_policy(GroupName=group, PolicyName="read", PolicyDocument=policy(statement("Allow", READ, arn, Sid="Ours")))
     for who in (member, denied):
         iam.add_user_to_group(GroupName=group, UserName=name(who.arn))
-    give(node, denied, statement("Deny", "*"))
-    give(node, sharer, statement("Allow", SHARE, arn))
+    put_policy(node, denied, statement("Deny", "*"))
+    put_policy(node, sharer, statement("Allow", SHARE, arn))
     late = {"DateGreaterThan": {"aws:CurrentTime": "2099-01-01T00:00:00Z"}}
-    give(node, remote_worker, statement("Allow", READ, arn, Condition=ELSEWHERE), statement("Deny", READ, Condition=late))
+    put_policy(node, remote_worker, statement("Allow", READ, arn, Condition=ELSEWHERE), statement("Deny", READ, Condition=late))
 
     found = who_can(node, arn.split(":")[-1][:-7])
     assert [(found[who]["read"], found[who]["change"]) for who in (ROOT, member.arn, remote_worker.arn, sharer.arn)] == [
         ("yes", "yes"), ("yes", "no"), ("conditional", "no"), ("no", "yes")]
     assert denied.arn not in found
     place = f"statement 1 (Ours) of the policy read of the group {group}"
-    assert grant(found, member.arn)["statements"] == [{"place": place, "sid": "Ours"}]
+    assert find_grant(found, member.arn)["statements"] == [{"place": place, "sid": "Ours"}]
     conditions = [
         f"aws:SourceIp is in 10.0.0.0/8 (statement 1 of the policy work of the user {name(remote_worker.arn)})",
         f"aws:CurrentTime is not after 2099-01-01T00:00:00Z (statement 2 of the policy work of the user {name(remote_worker.arn)})"]
-    assert grant(found, remote_worker.arn)["only_if"] == conditions
+    assert find_grant(found, remote_worker.arn)["only_if"] == conditions
     text = local(node, "access", "who-can", arn).stdout
     assert f"{member.arn}\n  can read\n    by {place}\n" in text and f"    only if {conditions[0]}\n" in text
 
 
-def test_a_role_is_listed_with_those_who_may_assume_it(node):
+def test_role_is_listed_with_the_principals_that_may_assume_it(node):
     arn, iam, other = secret(node, Tags=[{"Key": "team", "Value": "red"}]), node.client(service="iam"), neighbour(node)
-    named, allowed, stranger = user(node), user(node, "sts:*"), user(node)
+    named, allowed, outsider = user(node), user(node, "sts:*"), user(node)
     by_team = statement("Allow", READ, arn, Condition={"StringEquals": {"aws:ResourceTag/team": "${aws:PrincipalTag/team}"}})
     lambda_ = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "lambda.amazonaws.com"}}
     outside = trusting(other.arn, Condition={"StringEquals": {"sts:ExternalId": "sesame"}})
@@ -166,43 +167,43 @@ def test_a_role_is_listed_with_those_who_may_assume_it(node):
 
     tagged, untagged = role(trusting([ACCOUNT, named.arn], "sts:TagSession"), lambda_, outside), role(trusting(ACCOUNT))
     found = who_can(node, arn)
-    assert untagged not in found and "is ${aws:PrincipalTag/team}" in grant(found, tagged)["only_if"][0]
+    assert untagged not in found and "is ${aws:PrincipalTag/team}" in find_grant(found, tagged)["only_if"][0]
     trusted = {one["principal"]: one["only_if"] for one in found[tagged]["assumed_by"]}
     assert trusted["lambda.amazonaws.com"] == [] and "sts:ExternalId is sesame" in trusted[other.arn][1] and ROOT not in trusted
-    for who in (named, allowed, stranger):
+    for who in (named, allowed, outsider):
         real = outcome(as_somebody(node, who.credentials, "sts").assume_role, RoleArn=tagged, RoleSessionName="session")
-        assert (real == "ok") == (trusted.get(who.arn) == []) == (who is not stranger)
+        assert (real == "ok") == (trusted.get(who.arn) == []) == (who is not outsider)
     tags = [{"Key": "team", "Value": "red"}]
     session = as_somebody(node, allowed.credentials, "sts").assume_role(RoleArn=tagged, RoleSessionName="session", Tags=tags)
     assert outcome(as_somebody(node, session["Credentials"]).get_secret_value, SecretId=arn) == "ok"
 
 
-def test_the_key_decides_about_values(node):
+def test_kms_key_limits_who_can_read_values(node):
     other, kms, sm = neighbour(node), node.client(service="kms"), node.client()
     guest, reader, key = user(node, "*", of=other), user(node, READ), make_key(node)
     arn = secret(node)
     sm.put_resource_policy(SecretId=arn, ResourcePolicy=policy(let("*", READ)))
     assert "*" not in who_can(node, arn), "values under the default key are never shared"
 
-    # The first version loses its labels, and so stays under the default key.
+    # The first version loses its staging labels, so the key change leaves it encrypted with the default key.
     for value in "yz":
         sm.put_secret_value(SecretId=arn, SecretString=value)
     sm.update_secret(SecretId=arn, KmsKeyId=key)
     kms.create_grant(KeyId=key, GranteePrincipal=guest.arn, Operations=["Decrypt"])
     found = who_can(node, arn)
-    assert "*" not in found and found[guest.arn]["type"] == "external" and "the grant" in grant(found, guest.arn)["statements"][-1]["place"]
+    assert "*" not in found and found[guest.arn]["type"] == "external" and "the grant" in find_grant(found, guest.arn)["statements"][-1]["place"]
     assert outcome(guest.sm.get_secret_value, SecretId=arn) == "ok"
-    [condition] = grant(found, reader.arn)["only_if"]
+    [condition] = find_grant(found, reader.arn)["only_if"]
     assert outcome(reader.sm.get_secret_value, SecretId=arn) != "ok"
     assert outcome(reader.sm.get_secret_value, SecretId=arn, VersionId=condition.split()[-1]) == "ok"
 
     kms.put_key_policy(KeyId=key, Policy=key_policy(let("*", "kms:Decrypt")))
     assert who_can(node, arn)["*"]["type"] == "public"
     kms.disable_key(KeyId=key)
-    assert grant(who_can(node, arn), ROOT, WRITE) is None and "is disabled" in local(node, "access", "who-can", arn).stdout
+    assert find_grant(who_can(node, arn), ROOT, WRITE) is None and "is disabled" in local(node, "access", "who-can", arn).stdout
 
 
-def test_a_caller_learns_nothing_of_other_accounts_or_of_hidden_secrets(node):
+def test_caller_learns_nothing_about_other_accounts_or_hidden_secrets(node):
     tenant, other = neighbour(node), neighbour(node)
     insider = user(node, "*", of=other)
     key = other.kms.create_key(Policy=policy(let(other.arn, "kms:*", Sid="Private"), let(tenant.arn, "kms:*", Condition=HERE)))["KeyMetadata"]["Arn"]
@@ -218,7 +219,7 @@ def test_a_caller_learns_nothing_of_other_accounts_or_of_hidden_secrets(node):
     assert "conclave:ListSecretAccess" in refusal(remote(node, user(node, "secretsmanager:*", of=tenant), "access", "who-can", "ours"))
 
 
-def test_a_name_must_mean_one_secret(node):
+def test_ambiguous_or_unknown_secret_name_is_refused(node):
     shared = new_name("")
     for client in (node.client(), neighbour(node).sm):
         client.create_secret(Name=shared)
@@ -227,13 +228,13 @@ def test_a_name_must_mean_one_secret(node):
 
 
 @LONG
-def test_many_principals_come_in_pages(own_node):
+def test_many_principals_are_paginated(own_node):
     node, iam, arn = own_node, own_node.client(service="iam"), secret(own_node)
     users = {iam.create_user(UserName=f"user-{number}")["User"]["Arn"] for number in range(210)}
     ours = {"StringEquals": {"aws:PrincipalAccount": ACCOUNT}}
     role = iam.create_role(RoleName="open", AssumeRolePolicyDocument=policy(trusting("*", Condition=ours)))["Role"]["Arn"]
     node.client().put_resource_policy(SecretId=arn, ResourcePolicy=policy(let("*", READ)))
-    root = Somebody(node, ROOT, {"AccessKeyId": node.access_key_id, "SecretAccessKey": node.secret_access_key})
+    root = Identity(node, ROOT, {"AccessKeyId": node.access_key_id, "SecretAccessKey": node.secret_access_key})
     page = json.loads(call(node, root, "ListSecretAccess", {"secret": arn}).body)
     assert 0 < len(page["principals"]) <= 200 and page["next_token"]
     found = entries(remote(node, root, "access", "who-can", arn, "--format", "json"))

@@ -1,4 +1,4 @@
-"""The workflow for GitHub Actions, as far as it can be checked without GitHub."""
+"""The GitHub Actions workflow, as far as it can be checked without GitHub."""
 from __future__ import annotations
 
 import os
@@ -16,20 +16,20 @@ pytestmark = pytest.mark.about("kernel")
 WORKFLOW = REPOSITORY / ".github/workflows/ci.yaml"
 
 
-def test_actionlint_accepts_the_workflow_and_shellcheck_its_scripts() -> None:
+def test_workflow_passes_actionlint_and_shellcheck() -> None:
     programs = conda("actionlint=1.7", "shellcheck") / "bin"
     done = subprocess.run([programs / "actionlint", "-shellcheck", programs / "shellcheck", WORKFLOW], capture_output=True, text=True, timeout=60)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_its_scripts_exist_and_the_manual_names_its_settings() -> None:
+def test_workflow_scripts_exist_and_its_settings_are_documented() -> None:
     scripts = re.findall(r"\./([\w/]+)", WORKFLOW.read_text())
     assert len(set(scripts)) == 4 and all(os.access(REPOSITORY / script, os.X_OK) for script in scripts)
     described = re.findall(r"^\| `([A-Z_]+)`", (REPOSITORY / "docs/develop/release.md").read_text(), flags=re.M)
     assert set(re.findall(r"(?:vars|secrets)\.(\w+)", WORKFLOW.read_text())) == set(described)
 
 
-def test_no_other_script_runs_before_the_packages_are_made() -> None:
+def test_packages_are_built_before_any_other_script_runs() -> None:
     prepare = yaml.safe_load((REPOSITORY / ".github/prepare/action.yaml").read_text())["runs"]["steps"]
     steps = prepare + yaml.safe_load(WORKFLOW.read_text())["jobs"]["build"]["steps"]
     assert re.findall(r"\./([\w/]+)", "\n".join(step.get("run", "") for step in steps))[0] == "Deploy/build"

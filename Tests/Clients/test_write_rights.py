@@ -1,4 +1,6 @@
-"""PutSecretValue is first decided by what its node knows. A node that is behind must answer as one that is not."""
+"""PutSecretValue is first authorized against the node's local state. A lagging node must respond exactly as an
+up-to-date node would.
+"""
 from __future__ import annotations
 
 import signal
@@ -27,7 +29,9 @@ def cluster(tmp_path_factory):
 
 
 class Writer:
-    """A user who may write to a secret, through a follower that misses what happens meanwhile."""
+    """A user who may write one secret, and who sends the writes through a follower that has not seen the latest
+    changes.
+    """
 
     def __init__(self, cluster, name):
         leader, (self.follower, _) = cluster.leader_and_others()
@@ -48,8 +52,12 @@ class Writer:
         self.sm.delete_secret(SecretId=self.name, ForceDeleteWithoutRecovery=True)
 
     def put_after(self, *changes):
-        """The request waits in the socket of the stopped follower, beside the news of the changes. Returns "ok" or the error's code."""
-        # A list makes the follower show all that was before.
+        """Pauses the follower, applies `changes` on the leader, sends a write, and resumes the follower.
+
+        The request therefore waits in the follower's socket alongside the replicated changes. Returns "ok" or the error
+        code.
+        """
+        # A list call makes the follower apply all earlier writes.
         self.follower.client().list_secrets(MaxResults=1)
         self.token = new_token()
         members = {"SecretId": self.name, "SecretString": new_value(), "ClientRequestToken": self.token}
@@ -69,7 +77,7 @@ class Writer:
 
 
 @pytest.mark.parametrize("way", ["identity policy", "tag", "resource policy"])
-def test_a_right_ends_and_begins_at_once(cluster, name, way):
+def test_revoking_and_granting_a_permission_apply_immediately(cluster, name, way):
     ann = Writer(cluster, name)
     denial = policy({**let(ann.arn, PUT), "Effect": "Deny"})
     revoke, grant = {
@@ -85,20 +93,20 @@ def test_a_right_ends_and_begins_at_once(cluster, name, way):
         assert (ann.put_after(grant), ann.is_written()) == ("ok", True)
 
 
-def test_a_key_ends_at_once(cluster, name):
+def test_deactivating_an_access_key_applies_immediately(cluster, name):
     ann = Writer(cluster, name)
     answer = ann.put_after(lambda: ann.iam.update_access_key(UserName=ann.user, AccessKeyId=ann.key, Status="Inactive"))
     assert (answer, ann.is_written()) == ("UnrecognizedClientException", False)
 
 
-def test_the_write_goes_to_the_secret_that_has_the_name_now(cluster, name):
+def test_write_goes_to_the_secret_that_currently_has_the_name(cluster, name):
     ann = Writer(cluster, name)
     assert (ann.put_after(ann.delete, ann.create), ann.is_written()) == ("ok", True)
     assert ann.put_after(ann.delete) == "ResourceNotFoundException"
     assert (ann.put_after(ann.create), ann.is_written()) == ("ok", True)
 
 
-def test_who_has_lost_the_right_does_not_learn_that_the_secret_is_missing(cluster, name):
+def test_revoked_caller_does_not_learn_that_the_secret_is_missing(cluster, name):
     ann = Writer(cluster, name)
     ann.delete()
     assert ann.put_after(lambda: ann.iam.delete_user_policy(UserName=ann.user, PolicyName="write")) == DENIED

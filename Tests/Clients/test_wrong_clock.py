@@ -1,4 +1,6 @@
-"""One node's clock is wrong by days or years. Nothing that cannot be undone follows from it, and the operator is told."""
+"""One node's clock is wrong by days or years. This must cause nothing irreversible, and must be reported to the
+operator.
+"""
 from __future__ import annotations
 
 import json
@@ -34,15 +36,16 @@ DAY = 86_400
 
 
 def launch(node: Node, *, days: int = 0, wait: bool = True) -> None:
-    """Starts the node with a clock that `jump` moves."""
+    """Starts the node with a fake clock that `jump` can move."""
     clock = Clock(node.directory / "clock")
     clock.jump(days * DAY)
-    # libfaketime moves the environment of the first program that loads it, and Swift's runtime looks for the arguments beside it.
+    # Start through `env`: libfaketime relocates the environment of the first program that loads it, and Swift's runtime
+    # looks for the arguments next to the environment.
     node.start(same_port=True, environment=clock.environment(), through=["env"], wait=wait)
 
 
 def jump(node: Node, days: int) -> None:
-    """Returns when the node's clock shows it."""
+    """Offsets the node's clock by `days` from real time, and waits until the node reports the new time."""
     write_whole(node.directory / "clock", f"{days * DAY:+d}\n")
 
     def has_jumped() -> bool:
@@ -53,13 +56,13 @@ def jump(node: Node, days: int) -> None:
 
 
 @contextmanager
-def clock_off(node: Node, days: int) -> Iterator[None]:
+def skewed_clock(node: Node, days: int) -> Iterator[None]:
     jump(node, days)
     try:
         yield
     finally:
         jump(node, 0)
-        # See `Clock`: its timers would stand still for days.
+        # After a backward jump the node's timers would stall for days (see `Clock`), so restart it.
         if days < 0:
             node.kill()
             launch(node)
@@ -81,19 +84,19 @@ def running(directory, count: int) -> Iterator[Cluster]:
 
 
 @pytest.fixture(scope="module")
-def three(tmp_path_factory):
+def shared_cluster(tmp_path_factory):
     with running(tmp_path_factory.mktemp("cluster"), 3) as made:
         yield made
 
 
 @pytest.fixture
-def cluster(three):
-    three.wait_until_healthy()
-    return three
+def cluster(shared_cluster):
+    shared_cluster.wait_until_healthy()
+    return shared_cluster
 
 
 def compare_clocks(cluster: Cluster) -> None:
-    """A node that is asked for the status asks its peers now, and not within the next second."""
+    """Forces a clock comparison: a status query makes a node poll its peers now instead of within the next second."""
     for node in cluster.nodes:
         assert conclave("cluster", "status", "--data-dir", node.data).returncode == 1
 
@@ -104,13 +107,13 @@ def logged_since(node: Node):
 
 
 def served_certificate(node: Node) -> dict:
-    """As a client sees it whose clock is right."""
+    """Returns the node's TLS certificate, as verified by a client with a correct clock."""
     context = ssl.create_default_context(cafile=node.ca_file)
     with socket.create_connection(("127.0.0.1", node.port), timeout=30) as plain, context.wrap_socket(plain, server_hostname="127.0.0.1") as link:
         return link.getpeercert()
 
 
-def test_a_leader_whose_clock_jumps_ahead_destroys_nothing_and_gives_way(cluster):
+def test_leader_whose_clock_jumps_ahead_deletes_nothing_and_steps_down(cluster):
     leader, (other, _) = cluster.leader_and_others()
     secrets, kms, name, number = other.client(), other.client(service="kms"), new_name(), cluster.number(leader)
     secrets.create_secret(Name=name, SecretString=new_value())
@@ -119,7 +122,7 @@ def test_a_leader_whose_clock_jumps_ahead_destroys_nothing_and_gives_way(cluster
     kms.schedule_key_deletion(KeyId=key, PendingWindowInDays=7)
     log = logged_since(leader)
 
-    with clock_off(leader, 26):
+    with skewed_clock(leader, 26):
         wait_for(lambda: cluster.leader() is not leader, 30, "another leader", every=0.2)
         compare_clocks(cluster)
         assert "clock" in refusal(conclave("cluster", "transfer-leader", "--to", number, "--data-dir", other.data))
@@ -133,10 +136,10 @@ def test_a_leader_whose_clock_jumps_ahead_destroys_nothing_and_gives_way(cluster
 
 
 @LONG
-def test_a_node_whose_clock_is_wrong_is_not_called_healthy(cluster):
+def test_node_with_a_wrong_clock_is_unhealthy(cluster):
     leader, (node, _) = cluster.leader_and_others()
     number = cluster.number(node)
-    with clock_off(node, 8):
+    with skewed_clock(node, 8):
         assert not is_healthy(node) and is_healthy(leader)
         assert (audit.metrics(node)["conclave_clock_wrong"], audit.metrics(leader)["conclave_clock_wrong"]) == (1, 0)
         for asked in (leader, node):
@@ -154,8 +157,8 @@ def test_a_follower_whose_clock_is_behind_shortens_no_recovery_window(cluster):
     leader, (node, _) = cluster.leader_and_others()
     name, value = new_name(), new_value()
     leader.client().create_secret(Name=name, SecretString=value)
-    with clock_off(node, -8):
-        # SDKs adopt the time of a server that refuses their signature.
+    with skewed_clock(node, -8):
+        # Also sign with the node's wrong time, because SDKs adopt the time of a server that rejects their signature.
         for signer, status in ((with_options(node.signer, skew=timedelta(days=-8)), 400), (node.signer, 503)):
             assert node.call("DeleteSecret", {"SecretId": name, "RecoveryWindowInDays": 7}, by=signer).status == status
         assert node.client().get_secret_value(SecretId=name)["SecretString"] == value
@@ -163,12 +166,12 @@ def test_a_follower_whose_clock_is_behind_shortens_no_recovery_window(cluster):
 
 
 @LONG
-def test_a_follower_whose_clock_is_ahead_dates_nothing_in_the_future(cluster):
+def test_follower_whose_clock_is_ahead_creates_no_future_timestamps(cluster):
     leader, (node, _) = cluster.leader_and_others()
     name = new_name()
     leader.client().create_secret(Name=name, SecretString=new_value())
     certificate, log = served_certificate(node), logged_since(node)
-    with clock_off(node, 500):
+    with skewed_clock(node, 500):
         ahead = with_options(node.signer, skew=timedelta(days=500))
         assert node.call("PutSecretValue", {"SecretId": name, "SecretString": "x", "ClientRequestToken": "8" * 32}, by=ahead).status == 400
         node.client().get_secret_value(SecretId=name)
@@ -183,7 +186,7 @@ def test_a_follower_whose_clock_is_ahead_dates_nothing_in_the_future(cluster):
 
 
 @LONG
-def test_a_node_that_starts_with_a_wrong_clock_keeps_its_audit_files_and_its_place(cluster):
+def test_node_started_with_a_wrong_clock_keeps_its_audit_files_and_membership(cluster):
     _, (node, _) = cluster.leader_and_others()
     audit.wait_until_anchored(node)
     packed = wait_for(lambda: set((node.data / "audit").glob("*.packed")), START_SECONDS, "a compressed audit file")
@@ -193,7 +196,8 @@ def test_a_node_that_starts_with_a_wrong_clock_keeps_its_audit_files_and_its_pla
     try:
         wait_for((node.data / "address").exists, START_SECONDS, "the node to listen")
         assert ssl.cert_time_to_seconds(served_certificate(node)["notAfter"]) < time.time() + 91 * DAY
-        # Its peers' certificates have expired by its clock. Meanwhile it has looked through its audit files.
+        # By this node's clock, its peers' certificates have expired. When it logs that, it has already scanned its
+        # audit files.
         wait_for(lambda: "expired" in log() and "conclave_waiting_reads" in audit.metrics(node), START_SECONDS, "the node to refuse its peers")
         assert not is_healthy(node)
     finally:
@@ -207,11 +211,12 @@ def test_a_node_that_starts_with_a_wrong_clock_keeps_its_audit_files_and_its_pla
 def test_a_node_whose_clock_is_wrong_does_not_campaign(cluster):
     _, (node, _) = cluster.leader_and_others()
     log = logged_since(node)
-    with clock_off(node, 8):
+    with skewed_clock(node, 8):
         compare_clocks(cluster)
         for _ in range(3):
             assert conclave("cluster", "transfer-leader", "--data-dir", node.data).returncode == 0
-        # Stopped, and not killed: the node goes on hearing both peers' clocks, and its election timer runs out.
+        # Pause the leader instead of killing it, so that the node keeps both peers' clock readings while its election
+        # timer expires.
         leader = cluster.leader()
         last = next(other for other in cluster.nodes if other not in (node, leader))
         leader.process.send_signal(signal.SIGSTOP)
@@ -223,10 +228,10 @@ def test_a_node_whose_clock_is_wrong_does_not_campaign(cluster):
 
 
 @LONG
-def test_a_node_that_was_opened_with_its_clock_ahead_misses_no_later_closing(cluster):
+def test_node_opened_with_its_clock_ahead_still_obeys_a_later_close(cluster):
     leader, (second, node) = cluster.leader_and_others()
     assert node.stop() == 0
-    # What opening it eight days from now leaves behind.
+    # Write the file that `operator open` would leave if the clock were eight days ahead.
     (node.data / "closing").write_text(f"conclave-closing-1 open {int(time.time() + 8 * DAY) * 1000}\n")
     launch(node)
     wait_for(lambda: int((node.data / "closing").read_text().split()[2]) <= time.time() * 1000, 30, "the number to be corrected")
@@ -241,12 +246,12 @@ def test_a_node_that_was_opened_with_its_clock_ahead_misses_no_later_closing(clu
 
 
 @LONG
-def test_two_nodes_whose_clocks_differ_serve_reads_and_say_so(tmp_path):
+def test_two_nodes_with_different_clocks_serve_reads_and_report_the_dispute(tmp_path):
     with running(tmp_path, 2) as pair:
         right, wrong = pair.nodes
         name = new_name()
         right.client().create_secret(Name=name, SecretString=new_value())
-        with clock_off(wrong, 8):
+        with skewed_clock(wrong, 8):
             shown = conclave("cluster", "status", "--data-dir", right.data)
             assert shown.returncode == 1 and "No majority of the nodes agrees on the time" in shown.stdout
             assert is_healthy(right) and not is_healthy(wrong)
@@ -257,7 +262,7 @@ def test_two_nodes_whose_clocks_differ_serve_reads_and_say_so(tmp_path):
 
 
 @LONG
-def test_nodes_of_the_last_release_are_witnesses(tmp_path):
+def test_nodes_of_the_previous_release_count_in_clock_comparisons(tmp_path):
     old = previous("--0.8")
     cluster = Cluster(tmp_path, binary=old)
     try:
@@ -269,7 +274,7 @@ def test_nodes_of_the_last_release_are_witnesses(tmp_path):
         new.client().create_secret(Name=new_name(), SecretString=new_value())
         lead = ("cluster", "transfer-leader", "--to", cluster.number(new), "--data-dir", new.data)
         wait_for(lambda: conclave(*lead).returncode == 0, START_SECONDS, "the upgraded node to lead", every=0.2)
-        with clock_off(new, 8):
+        with skewed_clock(new, 8):
             wait_for(lambda: cluster.leader() is not new, 30, "an old node to lead", every=0.2)
             assert new.call("CreateSecret", {"Name": new_name(), "ClientRequestToken": "8" * 32, "SecretString": "x"}).status == 503
     finally:
@@ -279,7 +284,7 @@ def test_nodes_of_the_last_release_are_witnesses(tmp_path):
 def test_health_is_not_ok_before_the_api_listens(make_node):
     node = make_node(port=free_ports(1)[0], options=["--ops-listen", "127.0.0.1:0"])
 
-    def says_ok() -> bool:
+    def reports_healthy() -> bool:
         try:
             return is_healthy(node)
         except (urllib.error.URLError, ConnectionError):
@@ -287,7 +292,7 @@ def test_health_is_not_ok_before_the_api_listens(make_node):
 
     for _ in range(3):
         node.start(same_port=True, wait=False)
-        wait_for(says_ok, START_SECONDS, "a healthy node", every=0)
+        wait_for(reports_healthy, START_SECONDS, "a healthy node", every=0)
         socket.create_connection(("127.0.0.1", node.port), timeout=30).close()
         node.kill()
         (node.data / "ops-address").unlink()

@@ -1,4 +1,4 @@
-"""One address for a cluster, as its public URL needs."""
+"""A TCP load balancer that gives a cluster the single address that its public URL needs."""
 from __future__ import annotations
 
 import select
@@ -12,7 +12,7 @@ from support.cluster import Cluster
 
 
 class Balancer(ThreadingTCPServer):
-    """Serves inside `with`, and passes each connection to the first node that runs."""
+    """Forwards each connection to the first running node. Listens only inside a `with` block."""
 
     daemon_threads = True
     request_queue_size = 64

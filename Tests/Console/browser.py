@@ -1,4 +1,4 @@
-"""The console in Chromium, as somebody with a mouse or with only a keyboard uses it."""
+"""Drives the console in Chromium, with the mouse or with only the keyboard."""
 from __future__ import annotations
 
 import copy
@@ -16,28 +16,28 @@ from support.programs import system_program
 from support.sign_in import send
 from support.waiting import wait_for
 
-PATIENCE_MILLISECONDS = 30_000
-# The page may change while somebody tabs through it.
-TRIES = 4
-# It can reach nothing but this machine, and starts nothing by itself.
+TIMEOUT_MILLISECONDS = 30_000
+# Attempts to reach a control with the Tab key; the page may change during an attempt.
+TAB_ATTEMPTS = 4
+# Chromium can reach only this machine, and makes no background requests.
 FLAGS = [
     "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--no-proxy-server", "--disable-background-networking", "--disable-component-update",
     "--disable-domain-reliability", "--disable-sync", "--no-pings", "--disable-gpu",
 ]
-# The keys that bring the focus to an element, if it moves in the order in which the page is written.
-WAY = """target => {
+# Returns the key presses that move the focus to an element, assuming that the tab order is the document order.
+KEYS_TO_FOCUS = """target => {
     const isStop = element => element.tabIndex >= 0 && !element.disabled && element.checkVisibility();
     const stops = [...document.querySelectorAll("*")].filter(element => element === document.activeElement || isStop(element));
     const distance = stops.indexOf(target) - stops.indexOf(document.activeElement);
     return Array(Math.abs(distance)).fill(distance > 0 ? "Tab" : "Shift+Tab");
 }"""
-GO = """to => new Promise(done => {
+NAVIGATE = """to => new Promise(done => {
     onhashchange = () => done();
     if (location.hash === to) done(dispatchEvent(new Event("refresh")));
     location.hash = to;
 })"""
-# The session's record; the algorithms of its keys; and whether a script can read one.
-STORED = """async () => {
+# Returns the session record in IndexedDB, the algorithms of its keys, and whether any key is extractable.
+READ_SESSION = """async () => {
     const done = request => new Promise(resolve => request.onsuccess = () => resolve(request.result));
     const database = await done(indexedDB.open("conclave"));
     const [record] = await done(database.transaction("session").objectStore("session").getAll());
@@ -48,25 +48,26 @@ STORED = """async () => {
     return { record: JSON.parse(text), keys: keys.map(key => key.algorithm.name), extractable: keys.some(key => key.extractable) };
 }"""
 
-expect.set_options(timeout=PATIENCE_MILLISECONDS)
+expect.set_options(timeout=TIMEOUT_MILLISECONDS)
 
 
 @contextmanager
 def chromium() -> Iterator[Browser]:
-    # The full browser takes six times as long to open a window.
+    # Prefer the headless shell: the full browser takes six times as long to open a window.
     program = shutil.which("chromium-headless-shell") or system_program("chromium", "chromium-headless-shell")
     with sync_playwright() as playwright:
         yield playwright.chromium.launch(executable_path=program, args=FLAGS)
 
 
 class Console:
-    """One window. Controls are found by the names that a screen reader says."""
+    """One browser window. Controls are located by their accessible names."""
 
     def __init__(self, browser: Browser, node: Node, by_keyboard: bool = False) -> None:
         self.node, self.by_keyboard = node, by_keyboard
         self.context = browser.new_context(ignore_https_errors=True, permissions=["clipboard-read", "clipboard-write"])
-        self.context.set_default_timeout(PATIENCE_MILLISECONDS)
-        # Uncaught errors, breaches of the content policy, and whatever the page logs. The browser's line about a refused call is none.
+        self.context.set_default_timeout(TIMEOUT_MILLISECONDS)
+        # Uncaught errors, Content Security Policy violations and console output. The browser's own line about a failed
+        # request is ignored.
         self.complaints: list[str] = []
         self._attach(self.context.new_page())
 
@@ -77,23 +78,27 @@ class Console:
         self.page.on("console", lambda line: None if line.text.startswith("Failed to load resource") else self.complaints.append(line.text))
 
     def new_tab(self, at: Any = None, page: Page | None = None) -> Console:
-        """Of the same window. `page`: one that the console has opened."""
+        """Returns a `Console` for another tab of this window. Pass `page` to wrap a tab that the console itself opened.
+        """
         tab = copy.copy(self)
         tab.node = at or self.node
         tab._attach(page or self.context.new_page())
         return tab
 
     def stored(self) -> dict | None:
-        return self.page.evaluate(STORED)
+        return self.page.evaluate(READ_SESSION)
 
     def stays(self) -> None:
-        """Presses a key, and waits until all tabs can know it."""
+        """Keeps the session active: presses a key, and waits until that activity is stored where all tabs can see it.
+        """
         before = self.stored()["record"]["usedAt"]
         self.page.keyboard.press("Shift")
         wait_for(lambda: self.stored()["record"]["usedAt"] > before, 30, "the key press to be stored")
 
     def last_call(self) -> Callable[[Node], str]:
-        """Sends the last GetSecretValue again, to any node, and gives "ok" or the error's code."""
+        """Returns a function that replays the last GetSecretValue against a given node and returns "ok" or the error
+        code.
+        """
         request = next(each for each in reversed(self.requests) if "GetSecretValue" in str(each.headers))
 
         def replay(node: Node) -> str:
@@ -107,7 +112,7 @@ class Console:
         return self
 
     def offer(self, key: dict | None = None) -> None:
-        """The root's key, unless another is given."""
+        """Submits the sign-in form with `key` (by default the root key), without waiting for the result."""
         key = key or {"AccessKeyId": self.node.access_key_id, "SecretAccessKey": self.node.secret_access_key}
         self.enter("Access key ID", key["AccessKeyId"])
         self.enter("Secret access key", key["SecretAccessKey"])
@@ -122,8 +127,8 @@ class Console:
         return self
 
     def go(self, *address: str, **query: str) -> None:
-        """By the address bar."""
-        self.page.evaluate(GO, fragment(address, query))
+        """Navigates by changing the URL fragment, as the address bar does."""
+        self.page.evaluate(NAVIGATE, fragment(address, query))
         self.front.wait_for()
 
     def back(self) -> None:
@@ -132,7 +137,7 @@ class Console:
 
     @property
     def front(self) -> Locator:
-        """The topmost dialog, or else the page, once nothing is at work."""
+        """The topmost open dialog, or else the page. Matches only once no element is busy."""
         return self.page.locator("body:not(:has([aria-busy])), body:not(:has([aria-busy])) dialog[open]").last
 
     def control(self, name: str, role: str = "button") -> Locator:
@@ -165,7 +170,7 @@ class Console:
         if not self.by_keyboard:
             field.select_option(label=option)
             return
-        # Each key may start a search, during which the page is busy.
+        # Read the options first: each key press may start a search, during which the page is busy.
         options = field.evaluate("list => [...list.options].map(each => each.text)")
         self._use(field, "Home")
         for _ in range(options.index(option)):
@@ -174,29 +179,32 @@ class Console:
     def _use(self, control: Locator, key: str) -> None:
         if not self.by_keyboard:
             return control.click()
-        for _ in range(TRIES):
-            way = control.evaluate(WAY)
-            if not way:
+        for _ in range(TAB_ATTEMPTS):
+            presses = control.evaluate(KEYS_TO_FOCUS)
+            if not presses:
                 return self.page.keyboard.press(key)
-            for step in way:
+            for step in presses:
                 self.page.keyboard.press(step)
         raise AssertionError(f"the Tab key does not reach {control}")
 
+    # Asserts that `front` contains each of the texts.
     def sees(self, *texts: Any) -> None:
         for text in texts:
             expect(self.front).to_contain_text(text)
 
+    # Asserts that `front` does not contain the text.
     def misses(self, text: str) -> None:
         expect(self.front).not_to_contain_text(text)
 
     def lacks(self, name: str, right: str, role: str = "button") -> None:
-        """The control is disabled, and names the missing right."""
+        """Asserts that the control is disabled and names `right` as the missing permission."""
         expect(self.control(name, role)).to_have_attribute("aria-disabled", "true")
         expect(self.control(name, role)).to_have_accessible_description(f"You need the right {right}.")
 
     def row(self, text: str) -> Locator:
         return self.front.get_by_role("row").filter(has_text=text)
 
+    # Asserts that the links in the table are exactly `names`, in order.
     def lists(self, names: list[str]) -> None:
         expect(self.front.locator("tbody a")).to_have_text(names)
 

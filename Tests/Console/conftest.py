@@ -1,4 +1,4 @@
-"""Fixtures: one browser, and three nodes with an audit trail."""
+"""Fixtures: one browser, and a three-node cluster with an audit trail."""
 from __future__ import annotations
 
 import pytest
@@ -23,7 +23,8 @@ def cluster(tmp_path_factory):
     cluster = Cluster(tmp_path_factory.mktemp("cluster"), options=AUDITED)
     try:
         cluster.start()
-        # Its callers see the findings on nodes, without which the console calls no cluster healthy.
+        # Only callers in the cluster's account see node findings, and without them the console never reports a healthy
+        # cluster.
         assert conclave("cluster", "account", "set", ACCOUNT, "--data-dir", cluster.nodes[0].data).returncode == 0
         yield cluster
     finally:
@@ -32,7 +33,7 @@ def cluster(tmp_path_factory):
 
 @pytest.fixture(scope="session")
 def regions(tmp_path_factory):
-    """Two of one node each, without an audit trail."""
+    """Two regions with one node each and no audit trail."""
     regions = Regions(tmp_path_factory.mktemp("regions"), options=("--audit", "false"))
     yield regions
     regions.end()
@@ -80,7 +81,7 @@ def name():
 
 @pytest.fixture
 def window(browser, node):
-    """Opens windows. None may have a complaint at the end."""
+    """Returns a function that opens a window. Teardown fails if any window recorded an error or console output."""
     opened = []
 
     def open_one(at=node, by_keyboard=False):
@@ -100,13 +101,13 @@ def by_keyboard(request):
 
 @pytest.fixture
 def console(window, by_keyboard):
-    """With --long, a test that takes this runs twice."""
+    """A console window. With --long, a test that uses it runs twice: with the mouse and with the keyboard."""
     return window(by_keyboard=by_keyboard)
 
 
 @pytest.fixture
 def user(iam):
-    """Makes a user with a policy, and gives its access key."""
+    """Returns a function that creates a user with the given policy and returns its access key."""
 
     def make(policy):
         name = iam.create_user(UserName=new_name("user-"))["User"]["UserName"]
@@ -118,7 +119,7 @@ def user(iam):
 
 @pytest.fixture
 def reader(node, iam):
-    """Makes a user who may read one folder and nothing else, and gives its access key."""
+    """Returns a function that creates a user who may read only the given folder, and returns its access key."""
 
     def make(folder):
         name = iam.create_user(UserName=new_name("reader-"))["User"]["UserName"]

@@ -1,4 +1,4 @@
-"""What the tests of rotation share."""
+"""Helpers shared by the console's rotation tests."""
 from __future__ import annotations
 
 from collections.abc import Iterator
@@ -11,7 +11,9 @@ from support.node import Node, new_value
 
 @contextmanager
 def own_node(directory: Path) -> Iterator[Node]:
-    """Failing rotations and runners concern a whole account, so these tests stay out of the cluster that others share."""
+    """Runs a separate node, because failing rotations and runners affect a whole account and would disturb the shared
+    cluster.
+    """
     node = Node(directory)
     try:
         node.init()
@@ -21,7 +23,9 @@ def own_node(directory: Path) -> Iterator[Node]:
 
 
 def begin(node: Node, secret: str, function: str | None = None, expression: str = "rate(30 days)") -> str:
-    """A new secret whose first step waits for the test. Gives the function."""
+    """Creates a secret and starts a rotation whose first step waits for the test to act as the runner. Returns the
+    function's ARN.
+    """
     function = function or register(node)
     node.client().create_secret(Name=secret, SecretString=new_value())
     node.client().rotate_secret(SecretId=secret, RotationLambdaARN=function, RotationRules={"ScheduleExpression": expression})

@@ -1,4 +1,4 @@
-"""Users, groups, roles, policies, access keys, and who is signed in."""
+"""The Access pages: users, groups, roles, policies, access keys and sign-in sessions."""
 import json
 import re
 
@@ -21,7 +21,7 @@ MARKUP = "<img/src=x/onerror=alert(1)>"
 
 
 def create(console, noun, name, **fields):
-    """`fields`: those of the first usual statement."""
+    """Creates a user, role or policy. `fields` fills in the form for the first of the common statements."""
     console.press(f"Create {noun}")
     console.enter("Name", name)
     for label, text in fields.items():
@@ -31,7 +31,7 @@ def create(console, noun, name, **fields):
     expect(console.control(name, "heading")).to_be_focused()
 
 
-def test_a_new_user_gets_a_right_and_a_key(console, node, sm, iam, name):
+def test_new_user_gets_a_policy_and_an_access_key(console, node, sm, iam, name):
     arn = sm.create_secret(Name=name, SecretString="read")["ARN"]
     iam.create_group(GroupName=name)
     create(console.load("access").sign_in(), "user", name)
@@ -71,7 +71,7 @@ def test_a_new_user_gets_a_right_and_a_key(console, node, sm, iam, name):
 
 
 @LONG
-def test_a_user_has_the_policies_of_its_groups(console, iam, name):
+def test_user_page_shows_policies_inherited_from_groups(console, iam, name):
     iam.create_user(UserName=name)
     iam.create_group(GroupName=f"{name}-team")
     iam.put_group_policy(GroupName=f"{name}-team", PolicyName="read-dev", PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"))
@@ -93,8 +93,8 @@ def test_a_user_has_the_policies_of_its_groups(console, iam, name):
 
 
 @LONG
-def test_the_last_use_of_a_key(window, fresh_node):
-    """A node writes its first use down at once, and later ones once a minute."""
+def test_last_use_of_an_access_key_is_shown(window, fresh_node):
+    """Uses a fresh node, because a node stores its first key use immediately but later uses only once a minute."""
     iam = fresh_node.client(service="iam")
     iam.create_user(UserName="ann")
     key = iam.create_access_key(UserName="ann")["AccessKey"]
@@ -107,7 +107,7 @@ def test_the_last_use_of_a_key(window, fresh_node):
 
 
 @LONG
-def test_a_role_with_a_managed_policy(console, iam, name):
+def test_managed_policy_is_edited_attached_to_a_role_and_detached(console, iam, name):
     arn = f"arn:aws:iam::{ACCOUNT}:policy/{name}"
     create(console.load("access", "policies").sign_in(), "policy", name, Secrets="prod/*")
     console.press("Edit policy")
@@ -133,7 +133,7 @@ def test_a_role_with_a_managed_policy(console, iam, name):
 
 
 @LONG
-def test_the_list_of_users_finds_any_part_of_a_name_and_asks_only_about_its_page(console, iam, name):
+def test_user_list_searches_substrings_and_loads_details_only_for_the_visible_page(console, iam, name):
     names = [f"{name}-{number:02}" for number in range(22)]
     for each in names:
         iam.create_user(UserName=each)
@@ -151,7 +151,7 @@ def test_the_list_of_users_finds_any_part_of_a_name_and_asks_only_about_its_page
     console.sees("No user matches.")
 
 
-def test_each_button_names_the_right_that_it_lacks(console, iam, user, name):
+def test_disabled_buttons_name_the_missing_permission(console, iam, user, name):
     key = user(document(["iam:Get*", "iam:ListUsers", "iam:ListRoles", "iam:List*Policies", "iam:ListAccessKeys"], Resource="*"))
     me, key_id = key["UserName"], key["AccessKeyId"]
     iam.create_role(RoleName=name, AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT}))
@@ -179,15 +179,15 @@ def provider(node, tmp_path):
         assert conclave("sign-in", "disable", "--data-dir", node.data).returncode == 0
 
 
-def by_key(console, key=None):
-    """While sign-in is enabled, the form for a key is folded."""
+def sign_in_by_key(console, key=None):
+    """Signs in with an access key. That form is collapsed while OIDC sign-in is enabled."""
     console.unfold("Use an access key")
     return console.sign_in(key)
 
 
 @LONG
-def test_a_group_gets_a_role_by_the_form_and_a_persons_sessions_are_ended(console, node, provider, user, window, name):
-    by_key(console.load("access", "roles")).press("Create role")
+def test_form_grants_a_role_to_a_group_and_sessions_can_be_ended(console, node, provider, user, window, name):
+    sign_in_by_key(console.load("access", "roles")).press("Create role")
     console.enter("Name", name)
     console.choose("Whom to trust", "People who sign in, by group")
     console.enter("Group", "支払${x}")
@@ -203,7 +203,7 @@ def test_a_group_gets_a_role_by_the_form_and_a_persons_sessions_are_ended(consol
         provider.add_person(email[:-12], email=email, email_verified=True, groups=["支払${x}", other], amr=["otp"])
     assert conclave("sign-in", "grant", "--group", other, "--role", other, **node.client_environment()).returncode == 0
     logins = [sign_in(node, provider, email[:-12], role) for email, role in ((ann, name), (ann, other), (bob, name))]
-    auditor = by_key(window().load("access", "sessions"), user(document("conclave:ListSignInSessions", Resource="*")))
+    auditor = sign_in_by_key(window().load("access", "sessions"), user(document("conclave:ListSignInSessions", Resource="*")))
     auditor.lacks(f"End sessions of {bob}", "conclave:EndSignInSessions")
 
     console.go("access", "sessions", q=name)
@@ -218,14 +218,14 @@ def test_a_group_gets_a_role_by_the_form_and_a_persons_sessions_are_ended(consol
 
 
 @LONG
-def test_who_may_read_one_folder_is_told_the_rights_of_the_lists(console, reader):
+def test_folder_reader_sees_the_permissions_that_the_lists_need(console, reader):
     console.load("access").sign_in(reader("prod/shop/")).sees("for iam:ListUsers")
     console.follow("Signed in")
     console.sees("for conclave:ListSignInSessions")
 
 
 @LONG
-def test_looks(window, node, iam, sm, provider):
+def test_accessibility_and_layout(window, node, iam, sm, provider):
     def run(*arguments):
         assert conclave(*arguments, **node.client_environment()).returncode == 0
 
@@ -246,7 +246,7 @@ def test_looks(window, node, iam, sm, provider):
         provider.add_person(each, email=f"{each}@example.org", email_verified=True, groups=["billing"], amr=["otp"])
         sign_in(node, provider, each, "billing")
 
-    console = by_key(window().load("access", "users", q="billing"))
+    console = sign_in_by_key(window().load("access", "users", q="billing"))
     check(console, "users")
     for kind, name in (("users", "billing-ann"), ("groups", "billing-team"), ("policies", policy), ("roles", "billing")):
         console.go("access", kind, name)

@@ -1,4 +1,4 @@
-"""The page Audit, and a secret's tab Activity."""
+"""The Audit page and a secret's Activity tab."""
 from __future__ import annotations
 
 import csv
@@ -27,18 +27,18 @@ MARKUP = "<img src=x onerror=alert(1)>"
 
 
 @contextmanager
-def claiming(client, agent):
-    def claim(request, **_):
+def user_agent(client, agent):
+    def set_header(request, **_):
         request.headers["User-Agent"] = agent
 
-    client.meta.events.register("before-send", claim)
+    client.meta.events.register("before-send", set_header)
     try:
         yield client
     finally:
-        client.meta.events.unregister("before-send", claim)
+        client.meta.events.unregister("before-send", set_header)
 
 
-def refused(call, **members):
+def assert_refused(call, **members):
     with pytest.raises(ClientError):
         call(**members)
 
@@ -50,7 +50,9 @@ def search(node, **members):
 
 @pytest.fixture(scope="module")
 def shop(cluster, node, sm, iam):
-    """Ann reads `db` through each node, is refused `card`, and asks for a secret that does not exist."""
+    """Creates audit records: Ann reads `db` through each node, is denied `card`, and requests a secret that does not
+    exist.
+    """
     folder, ann = new_name("shop-"), new_name("ann-")
     db, card = f"{folder}/db", f"{folder}/card"
     arn = sm.create_secret(Name=db, SecretString="x")["ARN"]
@@ -61,7 +63,7 @@ def shop(cluster, node, sm, iam):
     for each in cluster.nodes:
         as_somebody(each, key, "secretsmanager").get_secret_value(SecretId=db)
     for name in (card, f"{db}2"):
-        refused(as_somebody(node, key, "secretsmanager").get_secret_value, SecretId=name)
+        assert_refused(as_somebody(node, key, "secretsmanager").get_secret_value, SecretId=name)
     return SimpleNamespace(folder=folder, ann=ann, db=db, card=card, arn=arn)
 
 
@@ -75,7 +77,7 @@ def exported(console, label="Download"):
     return download.value.suggested_filename, Path(download.value.path()).read_bytes().decode("utf-8-sig")
 
 
-def test_each_filter_narrows_the_search_and_stays_in_the_address(console, shop):
+def test_each_filter_narrows_the_search_and_persists_in_the_url(console, shop):
     console.load("audit").sign_in()
     console.enter("Secret", f"{shop.folder}/*")
     console.press("Search")
@@ -118,21 +120,21 @@ def test_the_chart_has_a_table_and_zooms_in(console, shop):
     console.go("audit", since="soon")
     console.sees("“soon” is not a time")
     console.go("audit", outcome="fine")
-    console.sees("'fine' is no outcome")
+    console.sees("'fine' is not an outcome")
 
 
 @LONG
-def test_a_caller_who_poses_as_the_console_hides_only_harmless_lookups(console, node, sm, user, name):
+def test_posing_as_the_console_hides_only_harmless_lookups(console, node, sm, user, name):
     sm.create_secret(Name=name, SecretString="x")
     key = user(document([f"secretsmanager:{each}" for each in ("DescribeSecret", "GetSecretValue", "PutSecretValue")], Resource="*"))
     session = as_somebody(node, key, "sts").get_session_token()["Credentials"]
     as_somebody(node, session, "secretsmanager").describe_secret(SecretId=name)
-    with claiming(as_somebody(node, session, "secretsmanager"), BROWSER) as poser:
+    with user_agent(as_somebody(node, session, "secretsmanager"), BROWSER) as poser:
         poser.describe_secret(SecretId=name)
         poser.get_secret_value(SecretId=name)
         poser.put_secret_value(SecretId=name, SecretString="y")
-        refused(poser.list_secret_version_ids, SecretId=name)
-        refused(poser.describe_secret, SecretId=f"{name}-absent")
+        assert_refused(poser.list_secret_version_ids, SecretId=name)
+        assert_refused(poser.describe_secret, SecretId=f"{name}-absent")
     console.load("audit", person=key["UserName"], action="secretsmanager:*").sign_in()
     actions(console).to_have_text(["DescribeSecret", "ListSecretVersionIds", "PutSecretValue", "GetSecretValue", "DescribeSecret"])
     console.sees("5 matches", "Hidden: 1 look-up by the console")
@@ -147,7 +149,7 @@ def test_one_click_explains_a_refusal(console, node, iam, user, shop):
     key = user(document(["secretsmanager:BatchGetSecretValue"], Resource="*"))
     who = key["UserName"]
     client = as_somebody(node, key, "secretsmanager")
-    refused(client.describe_secret, SecretId=shop.db + "-unknown")
+    assert_refused(client.describe_secret, SecretId=shop.db + "-unknown")
     other = new_name("explained-")
     node.client().create_secret(Name=other, SecretString="x")
     assert client.batch_get_secret_value(SecretIdList=[other])["Errors"]
@@ -161,11 +163,11 @@ def test_one_click_explains_a_refusal(console, node, iam, user, shop):
     console.sees("The current policies allow this.", other)
 
 
-def test_no_cell_of_an_export_is_a_formula_and_markup_stays_text(console, node, name):
+def test_export_escapes_formulas_and_the_page_escapes_markup(console, node, name):
     agents = ["=1+1", "+1", "-1", "@SUM(A1)", 'a";=1+1', "a, =1", "a\t=1", MARKUP]
     for agent in agents:
-        with claiming(node.client(), agent) as client:
-            refused(client.describe_secret, SecretId=f"={name}")
+        with user_agent(node.client(), agent) as client:
+            assert_refused(client.describe_secret, SecretId=f"={name}")
     console.load("audit", secret=f"={name}").sign_in()
     console.press("Export CSV")
     console.sees("up to 10,000 records", "The file has 8 records")
@@ -182,7 +184,7 @@ def test_no_cell_of_an_export_is_a_formula_and_markup_stays_text(console, node, 
 
 
 @LONG
-def test_the_activity_of_a_secret_with_each_set_of_rights(console, window, user, reader, shop):
+def test_activity_tab_adapts_to_the_callers_permissions(console, window, user, reader, shop):
     console.load("secrets", shop.db).sign_in().follow("Activity")
     actions(console).to_have_text(["GetSecretValue"] * 3 + ["CreateSecret"])
     console.enter("Person", "root")
@@ -203,7 +205,7 @@ def test_the_activity_of_a_secret_with_each_set_of_rights(console, window, user,
 
 
 @LONG
-def test_a_person_who_may_read_one_folder_is_told_the_rights(console, sm, reader, name):
+def test_folder_reader_sees_the_missing_permissions(console, sm, reader, name):
     sm.create_secret(Name=f"{name}/db", SecretString="x")
     console.load("secrets", f"{name}/db", "activity").sign_in(reader(f"{name}/"))
     console.sees("cloudtrail:LookupEvents")
@@ -219,7 +221,7 @@ def test_the_page_says_when_the_trail_is_off(window, fresh_node):
 
 
 @LONG
-def test_the_page_and_the_export_say_whose_records_are_missing(window, cluster, node, shop, revive):
+def test_page_and_export_name_the_node_whose_records_are_missing(window, cluster, node, shop, revive):
     lost = next(each for each in cluster.leader_and_others()[1] if each is not node)
     number = cluster.number(lost)
     lost.kill()
@@ -232,13 +234,13 @@ def test_the_page_and_the_export_say_whose_records_are_missing(window, cluster, 
 
 
 @LONG
-def test_a_count_needs_a_start_and_adds_up_over_its_pages(node, shop):
+def test_counting_needs_a_start_time_and_adds_up_across_pages(node, shop):
     for members in ({"interval_seconds": 60}, {"interval_seconds": 0, "since": "1h"}, {"interval_seconds": 1, "since": "1h", "order": "follow"}):
         assert search(node, **members)["__type"] == "InvalidRequestException"
-    question = {"principal": shop.ann, "since": "1d", "interval_seconds": 1, "limit": 1}
-    pages = [search(node, **question)]
+    query = {"principal": shop.ann, "since": "1d", "interval_seconds": 1, "limit": 1}
+    pages = [search(node, **query)]
     while "next_token" in pages[-1]:
-        pages.append(search(node, **question, next_token=pages[-1]["next_token"]))
+        pages.append(search(node, **query, next_token=pages[-1]["next_token"]))
     intervals = [interval for page in pages for interval in page["intervals"]]
     assert [(each["matches"], each["denied"]) for each in intervals] == [(1, 0), (1, 1), (1, 0), (1, 0), (1, 0)]
     assert not any(page["records"] for page in pages)
@@ -271,7 +273,7 @@ def test_the_count_and_the_export_state_their_limits(window, fresh_node):
 
 
 @LONG
-def test_the_looks(window, fresh_node):
+def test_accessibility_and_layout(window, fresh_node):
     sm, iam = fresh_node.client(), fresh_node.client(service="iam")
     names = ["prod/payments/db", "prod/payments/third-party/stripe-api-key", "prod/shop/session-key", "staging/shop/db"]
     for name in names:
@@ -285,7 +287,7 @@ def test_the_looks(window, fresh_node):
             with suppress(ClientError):
                 client.get_secret_value(SecretId=name)
     sm.put_secret_value(SecretId=names[0], SecretString="y")
-    refused(sm.describe_secret, SecretId="prod/payments/old")
+    assert_refused(sm.describe_secret, SecretId="prod/payments/old")
     fresh_node.client(service="ssm").put_parameter(Name="/prod/shop/log-level", Value="info", Type="String")
     console = window(fresh_node).load("audit", since="all").sign_in()
     check(console, "audit")

@@ -1,4 +1,4 @@
-"""The cluster's page, and nodes that are killed under it."""
+"""The Cluster page, including while nodes are killed."""
 import re
 
 from looks import check
@@ -13,18 +13,18 @@ from support.regions import AWAY, Regions
 MARKUP = "<img src=x onerror=alert(1)>"
 
 
-def drawing(console):
+def diagram(console):
     return console.front.get_by_role("img", name="Region ")
 
 
-def test_changes_are_commands_that_work_on_a_node(console, node):
+def test_suggested_commands_work_on_a_node(console, node):
     def run():
         words = console.front.locator("pre").inner_text().replace("/var/lib/conclave", str(node.data)).split()
         assert conclave(*words[1:]).returncode == 0
         return words
 
     console.load("cluster").sign_in().sees("3 of 3 answer", "1 more node may be lost", "GiB", "days left")
-    expect(drawing(console)).to_have_accessible_name(re.compile(r"Leader\.( Node \d: Follower, In sync\.){2}"))
+    expect(diagram(console)).to_have_accessible_name(re.compile(r"Leader\.( Node \d: Follower, In sync\.){2}"))
     console.press("How to test the seals")
     run()
     console.press("Close", "How to add a node")
@@ -57,17 +57,17 @@ def test_nothing_is_green_unless_it_is_known_to_be_good(window, tmp_path, reques
     operate("operator", "seal", "add", "shares", "--count", "5", "--threshold", "3")
     operate("operator", "seal", "add", "file", tmp_path / f"{MARKUP}.key", "--name", "spare")
     console.sees("The cluster is healthy", "Saved and tested", "Every 6 hours, keeps 14", MARKUP)
-    expect(drawing(console)).to_have_accessible_name(re.compile(f"Node 1: Leader. {AWAY}: Up to date, Nothing waits"))
+    expect(diagram(console)).to_have_accessible_name(re.compile(f"Node 1: Leader. {AWAY}: Up to date, Nothing waits"))
     expect(console.row("3 of 5")).to_contain_text("Every node")
     expect(console.row("spare")).to_contain_text("No failure reported")
     check(console, "cluster-regions")
 
-    # Nothing waits for the region, so it has no lag.
+    # No changes are pending for the region, so its lag stays zero although it is down.
     regions.away.kill()
     (tmp_path / f"{MARKUP}.key").unlink()
     expect(console.row(AWAY)).to_contain_text(re.compile("(Has a problem|Does not answer).*0 s"))
     console.sees("The cluster needs attention")
-    expect(drawing(console).locator(".good")).to_have_count(0)
+    expect(diagram(console).locator(".good")).to_have_count(0)
     expect(console.row(AWAY)).to_contain_text("Does not answer")
     expect(console.row("spare")).to_contain_text("Fails on node 1")
     console.press("Copy the command for seal-failing, seal spare of node 1")
@@ -81,7 +81,7 @@ def test_nothing_is_green_unless_it_is_known_to_be_good(window, tmp_path, reques
 
 
 @LONG
-def test_only_a_region_that_answers_is_catching_up(window):
+def test_only_a_reachable_region_is_shown_as_catching_up(window):
     states = window().load().page.evaluate("""async () => {
         const { regionState } = await import("/console/cluster/links.js");
         const stateWith = regions => regionState({ region: "away", pending_changes: 1 }, { findings: [] }, { regions });
@@ -90,7 +90,7 @@ def test_only_a_region_that_answers_is_catching_up(window):
     assert states == [["Not known"], ["Catching up"]]
 
 
-def test_a_fault_of_a_secret_keeps_the_cluster_from_being_called_healthy(window, sm, name):
+def test_secret_finding_prevents_a_healthy_cluster_status(window, sm, name):
     sm.create_secret(Name=name, SecretString=new_value(), Tags=[{"Key": "conclave:expires", "Value": "2020-01-01"}])
     try:
         window().load("cluster").sign_in().sees("The cluster needs attention", "The overview has")
@@ -99,14 +99,14 @@ def test_a_fault_of_a_secret_keeps_the_cluster_from_being_called_healthy(window,
 
 
 @LONG
-def test_missing_rights_are_named(window, user, reader):
+def test_missing_permissions_are_named(window, user, reader):
     console = window().load("cluster").sign_in(user(document("conclave:DescribeCluster", Resource="*")))
     console.sees("not all findings are known", "conclave:GetStatus", "conclave:DescribeBackups", "conclave:ListSeals", "3 of 3 answer")
     window().load("cluster").sign_in(reader("prod/shop/")).sees("conclave:DescribeCluster")
 
 
 @LONG
-def test_the_looks(window, node, cluster, revive):
+def test_accessibility_and_layout(window, node, cluster, revive):
     console = window().load("cluster").sign_in()
     check(console, "cluster")
     console.press("How to remove a node")
@@ -118,7 +118,7 @@ def test_the_looks(window, node, cluster, revive):
 
 
 @LONG
-def test_a_node_without_its_audit_trail_stands_out(console, node, cluster, revive):
+def test_node_with_auditing_off_is_flagged(console, node, cluster, revive):
     other = next(each for each in cluster.nodes if each is not node)
     other.stop()
     other.start(same_port=True, options=["--audit", "false"])
@@ -130,7 +130,7 @@ def test_a_node_without_its_audit_trail_stands_out(console, node, cluster, reviv
 
 
 @LONG
-def test_one_node_after_the_other_is_killed(window, cluster, revive, sm, name):
+def test_console_degrades_and_recovers_as_nodes_are_killed(window, cluster, revive, sm, name):
     value = new_value()
     sm.create_secret(Name=name, SecretString=value)
     leader, (other, serving) = cluster.leader_and_others()
@@ -138,7 +138,7 @@ def test_one_node_after_the_other_is_killed(window, cluster, revive, sm, name):
     leader.kill()
     console.sees("needs attention", "2 of 3 answer", "No further node may be lost")
     expect(console.row(leader.host)).to_contain_text("Does not answer")
-    expect(drawing(console)).to_have_accessible_name(re.compile("Does not answer, No link"))
+    expect(diagram(console)).to_have_accessible_name(re.compile("Does not answer, No link"))
 
     other.kill()
     console.sees("The cluster has no majority", "1 of 3 answer", "It was last known to be current on")

@@ -1,4 +1,4 @@
-"""Comparing two folders."""
+"""The page that compares two folders."""
 import json
 
 import pytest
@@ -11,7 +11,8 @@ from support.node import ACCOUNT, new_name, new_value
 
 MARKUP = "<img id=planted src=x>"
 VALUE = new_value()
-# The members in staging/ and in prod/. A text stands for a plain value.
+# Each secret's JSON members in staging/ and in prod/. "plain" means a non-JSON value, and None that the secret is
+# absent.
 SECRETS = {
     "db": (["host", "password", MARKUP], ["host", "password", "port"]), "cache": (["url"], ["url"]), "token": ("plain", "plain"),
     "mixed": (["key"], "plain"), "mail/relay": (["user"], None), "legacy": (None, "plain"), "retired": ("plain", "plain"),
@@ -30,31 +31,31 @@ def folders(sm):
     return left, right
 
 
-def shows(console, name, *cells):
+def assert_row(console, name, *cells):
     row = console.front.get_by_role("row").filter(has=console.page.get_by_text(name, exact=True))
     expect(row.locator("td")).to_contain_text([name, *cells])
 
 
-def reads(console):
+def read_count(console):
     return sum(request.headers.get("x-amz-target", "").endswith("GetSecretValue") for request in console.requests)
 
 
-def test_missing_secrets_and_members_without_a_value(console, folders):
+def test_comparison_shows_missing_secrets_and_members_but_no_values(console, folders):
     left, right = folders
     console.load("secrets", folder=left).sign_in().press("Compare folders")
     console.enter("Second folder", right.rstrip("/"))
     console.press("Compare")
     console.sees(f"1 missing in {left}", f"2 missing in {right}", "4 in both, members not compared yet")
     assert console.page.url.endswith(f"#/compare?left={left}&right={right}")
-    shows(console, "mail/relay", "Present", "Missing")
-    shows(console, "legacy", "Missing", "Present")
-    shows(console, "retired", "Present", "Scheduled for deletion")
-    assert reads(console) == 0
+    assert_row(console, "mail/relay", "Present", "Missing")
+    assert_row(console, "legacy", "Missing", "Present")
+    assert_row(console, "retired", "Present", "Scheduled for deletion")
+    assert read_count(console) == 0
     console.press("Compare members")
     console.sees("2 with different members", "1 with the same members", "1 in both, without members")
-    shows(console, "db", "port", MARKUP)
-    shows(console, "mixed", "1 member", "No key/value pairs")
-    assert reads(console) == 8 and VALUE not in console.page.content() and console.page.locator("#planted").count() == 0
+    assert_row(console, "db", "port", MARKUP)
+    assert_row(console, "mixed", "1 member", "No key/value pairs")
+    assert read_count(console) == 8 and VALUE not in console.page.content() and console.page.locator("#planted").count() == 0
     console.tick("Only differences")
     expect(console.front.locator("tbody strong")).to_have_text(["db", "legacy", "mail/relay", "mixed", "retired"])
     console.follow(f"Create {right}mail/relay")
@@ -62,7 +63,7 @@ def test_missing_secrets_and_members_without_a_value(console, folders):
 
 
 @LONG
-def test_unread_members_are_not_called_equal(window, sm, name):
+def test_unread_members_are_not_reported_as_equal(window, sm, name):
     for side in "ab":
         sm.create_secret(Name=f"{name}/{side}/db", SecretString=json.dumps({"host": VALUE}))
     console = window().load("compare", left=f"{name}/a/", right=f"{name}/b/").sign_in()
@@ -74,7 +75,7 @@ def test_unread_members_are_not_called_equal(window, sm, name):
     console.follow("Keys")
     console.back()
     console.sees("1 with the same members")
-    assert reads(console) == 2
+    assert read_count(console) == 2
     console.press("Compare")
     console.sees("members not compared yet")
     console.press("Compare members")
@@ -85,22 +86,22 @@ def test_unread_members_are_not_called_equal(window, sm, name):
 
 
 @LONG
-def test_what_somebody_cannot_see_is_neither_missing_nor_equal(console, window, reader, user, folders):
+def test_inaccessible_secrets_are_reported_as_neither_missing_nor_equal(console, window, reader, user, folders):
     left, right = folders
     console.load("compare", left=left, right=right).sign_in(reader(left)).sees("6 could not be compared")
-    shows(console, "cache", "Present", "You may not describe")
+    assert_row(console, "cache", "Present", "You may not describe")
     console.misses("missing in")
     describe = {"Effect": "Allow", "Action": "secretsmanager:DescribeSecret", "Resource": "*"}
     read = {"Effect": "Allow", "Action": "secretsmanager:GetSecretValue", "Resource": f"arn:aws:secretsmanager:*:*:secret:{left}*"}
     console = window(by_keyboard=console.by_keyboard).load("compare", left=left, right=right).sign_in(user(policy(describe, read)))
     console.press("Compare members")
     console.sees("4 could not be compared")
-    shows(console, "cache", "1 member", "You need secretsmanager:GetSecretValue")
+    assert_row(console, "cache", "1 member", "You need secretsmanager:GetSecretValue")
     console.misses("the same members")
 
 
 @LONG
-def test_a_right_from_the_secrets_own_policies_disables_no_button(window, user, sm, name):
+def test_permission_from_a_resource_policy_keeps_buttons_enabled(window, user, sm, name):
     key = user(policy({"Effect": "Allow", "Action": "secretsmanager:DescribeSecret", "Resource": "*"}))
     actions, caller = ["secretsmanager:GetSecretValue", "secretsmanager:TagResource"], f"arn:aws:iam::{ACCOUNT}:user/{key['UserName']}"
     for path in ("a/db", "a/mail", "b/db"):
@@ -119,7 +120,7 @@ def test_a_right_from_the_secrets_own_policies_disables_no_button(window, user, 
 
 
 @LONG
-def test_looks_and_mistakes(window, user, folders):
+def test_invalid_input_accessibility_and_layout(window, user, folders):
     left, right = folders
     console = window().load("compare", left=left, right=left).sign_in()
     console.sees("Enter two different folders")

@@ -1,4 +1,4 @@
-""".env files in the console, which reads them as `conclave import env` does."""
+""".env files in the console, which must parse them as `conclave import env` does."""
 import base64
 import json
 import random
@@ -16,18 +16,18 @@ READ = """async texts => {
 }"""
 
 
-def test_a_line_is_read_or_refused_as_by_the_import(window):
+def test_lines_are_accepted_and_rejected_as_by_import(window):
     readings = window().load().page.evaluate(READ, list(TABLE))
     assert {text: read["variables"].get("A") for text, read in zip(TABLE, readings) if TABLE[text]} == {
         text: value for text, value in TABLE.items() if value}
-    # The import refuses only B of that file, and the console takes a file whole or not at all.
+    # `import` rejects only variable B of that file, whereas the console accepts or rejects a file as a whole.
     assert {text for text, read in zip(TABLE, readings) if read["problems"]} == {"B=c\\\\\nA=b", *(text for text in TABLE if not TABLE[text])}
 
 
-def test_a_value_of_several_lines_is_not_cut_and_no_message_shows_it(window):
-    chance = random.Random(2)
+def test_multiline_value_is_rejected_without_appearing_in_the_message(window):
+    rng = random.Random(2)
     values = [
-        *(textwrap.fill(base64.b64encode(chance.randbytes(count)).decode(), width) for count, width in [(49, 64), (50, 64), (71, 76), (160, 76)]),
+        *(textwrap.fill(base64.b64encode(rng.randbytes(count)).decode(), width) for count, width in [(49, 64), (50, 64), (71, 76), (160, 76)]),
         "QUJDREVGR0hJSktM\nTU5PUFFSU1RVVg==", "QUJDREVGR0hJSktM\n_w==", '{\n"s3c": "v"\n}', "{\n  s3c=v\n\n  s3c2=w\n}", "one\\\ns3c=v",
         "-----BEGIN KEY-----\n\ns3cret=\ns3c2=v\n-----END KEY-----", "'it's\ns3c=v'", "$(cat <<EOF\ns3c=v\nEOF\n)", '"""\ns3c=v\n"""',
         '"oops\ns3c=3\nD="4"', "ENC[AES256_GCM,data:s3c]",
@@ -38,9 +38,9 @@ def test_a_value_of_several_lines_is_not_cut_and_no_message_shows_it(window):
 
 
 @LONG
-def test_random_files_are_read_as_by_the_import(window, node, tmp_path):
-    chance = random.Random(3)
-    lines = [random_file(chance) for _ in range(60)]
+def test_random_files_are_parsed_as_by_import(window, node, tmp_path):
+    rng = random.Random(3)
+    lines = [random_file(rng) for _ in range(60)]
     texts = [text[: text.index("V4=")].removesuffix("export ") for text in lines]
     results = imported(node, saved(tmp_path, texts))
     assert 10 < sum(not result.refused for result in results) < 50
@@ -48,7 +48,7 @@ def test_random_files_are_read_as_by_the_import(window, node, tmp_path):
         assert (read["variables"], bool(read["problems"])) == (result.stored, bool(result.refused)), text
 
 
-def test_a_pasted_file_becomes_rows_and_a_wrong_one_names_its_lines(console, sm, name):
+def test_pasted_file_becomes_rows_and_errors_name_their_lines(console, sm, name):
     value = new_value()
     console.load("new").sign_in().enter("Name", name)
 
@@ -72,7 +72,7 @@ def test_a_pasted_file_becomes_rows_and_a_wrong_one_names_its_lines(console, sm,
 
 
 @LONG
-def test_a_chosen_file_joins_the_members_that_are_there(window, sm, name):
+def test_uploaded_file_is_merged_into_existing_members(window, sm, name):
     sm.create_secret(Name=name, SecretString='{"id": 1.0, "port": 5432}')
     console = window().load("secrets", name).sign_in()
     console.press("Edit value", ".env file")
@@ -93,7 +93,7 @@ def test_a_chosen_file_joins_the_members_that_are_there(window, sm, name):
 
 
 @LONG
-def test_a_look_at_the_file_editor_changes_no_plain_value(window, sm, name):
+def test_opening_the_file_editor_does_not_change_a_plain_value(window, sm, name):
     sm.create_secret(Name=name, SecretString="first")
     console = window().load("secrets", name).sign_in()
     for value in ("pass=word", "#password", "# Shop\r\nA=1\r\n"):

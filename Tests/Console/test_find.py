@@ -1,4 +1,4 @@
-"""The list of secrets: search, folders, states, the quick search, and changes to several secrets."""
+"""The secret list: search, folders, states, quick search and bulk actions."""
 import json
 import re
 from concurrent.futures import ThreadPoolExecutor
@@ -35,7 +35,7 @@ def calls(console, operation):
 
 @pytest.fixture(scope="module")
 def shop(sm):
-    """The folder that has SHOP."""
+    """Creates the secrets in SHOP under a new folder, and yields that folder."""
     top = new_name("shop-")[:11] + "/"
     for name in SHOP:
         sm.create_secret(Name=top + name, SecretString=new_value(), Tags=[{"Key": "env", "Value": name.split("/")[0]}])
@@ -47,7 +47,9 @@ def shop(sm):
 
 @pytest.fixture(scope="module")
 def many(sm):
-    """Three pages. The last secret is special, and one more is scheduled for deletion."""
+    """Creates three pages of secrets. The last one has a description and a tag to search for; one more is scheduled for
+    deletion.
+    """
     folder = new_name("many-") + "/"
     names = [f"{folder}{number:03d}" for number in range(106)]
     with ThreadPoolExecutor(8) as pool:
@@ -58,7 +60,7 @@ def many(sm):
     return folder, names
 
 
-def test_folders_and_any_part_of_a_name(console, shop):
+def test_list_browses_folders_and_searches_substrings(console, shop):
     console.load("secrets", folder=shop).sign_in().lists(["prod/", "staging/"])
     expect(console.row("prod/")).to_contain_text("4 secrets")
     console.sees("5 secrets in all")
@@ -77,7 +79,7 @@ def test_folders_and_any_part_of_a_name(console, shop):
     console.follow(found[0])
     console.back()
     console.lists(found)
-    # The search text is only in memory.
+    # The search text is kept only in memory, so a reload clears it.
     console.page.reload()
     console.lists(["prod/", "staging/"])
     console.enter("Search", MARKUP)
@@ -86,7 +88,7 @@ def test_folders_and_any_part_of_a_name(console, shop):
 
 
 @LONG
-def test_search_text_is_in_no_url_and_ends_with_the_session(window, shop):
+def test_search_text_never_enters_a_url_and_is_cleared_at_sign_out(window, shop):
     console, leaked = window().load("secrets", folder=shop).sign_in(), new_value()
     console.enter("Search", leaked)
     console.sees("No secret matches", leaked)
@@ -110,7 +112,7 @@ def test_the_list_does_not_wait_for_counts(window, shop):
 
 
 @LONG
-def test_filters_orders_pages_and_deleted_secrets(console, many):
+def test_list_filters_sorts_paginates_and_shows_deleted_secrets(console, many):
     folder, names = many
     console.load("secrets").sign_in().enter("Search", "needle")
     for place in ("Description", "Tag key", "Tag value"):
@@ -134,7 +136,7 @@ def test_filters_orders_pages_and_deleted_secrets(console, many):
 
 
 @LONG
-def test_the_state_of_a_rotation_is_true(window, node, sm, name):
+def test_list_shows_the_actual_rotation_state(window, node, sm, name):
     def start(leaf):
         function = register(node)
         sm.create_secret(Name=f"{name}/{leaf}", SecretString=new_value())
@@ -147,7 +149,7 @@ def test_the_state_of_a_rotation_is_true(window, node, sm, name):
         Turn(node, good).work(new_value()).end()
     sm.tag_resource(SecretId=f"{name}/stuck", Tags=[expires(-3)])
     console = window().load("secrets", folder=f"{name}/").sign_in()
-    # The second order is that of ListSecrets, which does not know the states.
+    # The second sort order uses ListSecrets, which does not return rotation states.
     for order in ("Name, A to Z", "Oldest"):
         console.choose("Sort by", order)
         expect(console.row("good").locator(".badge.good")).to_have_text("Rotates")
@@ -180,7 +182,7 @@ def test_the_quick_search_finds_secrets_parameters_and_pages(console, node, shop
     expect(console.front.locator("h1")).to_have_text("Compare folders")
 
 
-def test_a_reader_of_one_folder_sees_only_that_and_changes_nothing(console, reader, shop):
+def test_folder_reader_sees_only_that_folder_and_cannot_change_it(console, reader, shop):
     console.load("secrets").sign_in(reader(f"{shop}prod/payments/")).lists([shop])
     console.sees("2 secrets in all")
     console.lacks("Store a new secret", "secretsmanager:CreateSecret")
@@ -196,7 +198,7 @@ def test_a_reader_of_one_folder_sees_only_that_and_changes_nothing(console, read
 
 
 @LONG
-def test_who_may_only_list_or_only_read_finds_a_way(window, user, shop):
+def test_list_works_with_only_list_or_only_read_permission(window, user, shop):
     console = window().load("secrets", folder=shop).sign_in(user(document("secretsmanager:ListSecrets", Resource="*")))
     console.lists([shop + name for name in SHOP])
     console.enter("Search", "stripe")
@@ -209,7 +211,7 @@ def test_who_may_only_list_or_only_read_finds_a_way(window, user, shop):
 
 
 @LONG
-def test_several_are_tagged_deleted_and_restored_and_a_failure_is_named(console, sm, user, name):
+def test_bulk_tag_delete_and_restore_report_each_failure(console, sm, user, name):
     names = [f"{name}/{leaf}" for leaf in "abc"]
     arns = [sm.create_secret(Name=each, Tags=[{"Key": "old", "Value": "1"}])["ARN"] for each in names]
     deny = {"Effect": "Deny", "Action": "secretsmanager:DeleteSecret", "Resource": arns[1]}
@@ -256,7 +258,7 @@ def test_several_are_tagged_deleted_and_restored_and_a_failure_is_named(console,
 
 
 @LONG
-def test_several_are_replicated_and_the_other_regions_refusal_is_named(window, by_keyboard, regions, name):
+def test_bulk_replication_reports_the_other_regions_error(window, by_keyboard, regions, name):
     names, there = [f"{name}/free", f"{name}/taken"], regions.away.client()
     for each in names:
         regions.home.client().create_secret(Name=each, SecretString=each)
@@ -275,7 +277,7 @@ def test_several_are_replicated_and_the_other_regions_refusal_is_named(window, b
 
 
 @LONG
-def test_a_replication_that_is_stopped_claims_no_replica(window, regions, name):
+def test_cancelled_bulk_replication_reports_no_success(window, regions, name):
     regions.home.client().create_secret(Name=f"{name}/a", SecretString="a")
     console, held = window(regions.home).load("secrets", folder=f"{name}/").sign_in(), []
     console.tick("Select all on this page")
@@ -291,7 +293,7 @@ def test_a_replication_that_is_stopped_claims_no_replica(window, regions, name):
 
 
 @LONG
-def test_looks(window, node, sm, shop, name):
+def test_accessibility_and_layout(window, node, sm, shop, name):
     folder = f"{shop}staging/checkout/"
     team = [{"Key": "team", "Value": "checkout"}, {"Key": "env", "Value": "staging"}]
     for leaf, description, more in (

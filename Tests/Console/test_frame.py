@@ -1,4 +1,4 @@
-"""What all pages share: the menu, disabled buttons, and that Back and Escape lose nothing."""
+"""Behaviour shared by all pages: the menu, disabled buttons, and keeping input on Back and Escape."""
 from playwright.sync_api import expect
 
 from support.identities import document
@@ -8,7 +8,7 @@ from support.node import new_value
 AREAS = ("Secrets", "Parameters", "Rotation", "Access", "Audit", "Keys", "Cluster", "Overview")
 
 
-def test_every_area_opens_for_somebody_with_few_rights(console, reader, name):
+def test_every_area_opens_with_few_permissions(console, reader, name):
     console.load().sign_in(reader(f"{name}/"))
     for area in AREAS:
         console.follow(area)
@@ -17,7 +17,7 @@ def test_every_area_opens_for_somebody_with_few_rights(console, reader, name):
 
 
 @LONG
-def test_a_disabled_button_names_the_right_and_does_nothing(window, sm, reader, name):
+def test_disabled_button_names_the_permission_and_does_nothing(window, sm, reader, name):
     sm.create_secret(Name=f"{name}/a", SecretString="x")
     console = window(by_keyboard=True).load("secrets", f"{name}/a").sign_in(reader(f"{name}/"))
     console.lacks("Delete secret", "secretsmanager:DeleteSecret")
@@ -27,7 +27,7 @@ def test_a_disabled_button_names_the_right_and_does_nothing(window, sm, reader, 
     expect(console.control("Retrieve value")).to_be_enabled()
 
 
-def test_back_keeps_a_form_until_it_is_sent_or_discarded(console, name):
+def test_back_keeps_a_draft_until_it_is_submitted_or_discarded(console, name):
     field = console.front.get_by_label("Name", exact=True)
     console.load("secrets").sign_in().go("new")
     console.enter("Name", name)
@@ -47,7 +47,7 @@ def test_back_keeps_a_form_until_it_is_sent_or_discarded(console, name):
 
 
 @LONG
-def test_a_form_that_is_saved_after_back_is_not_kept(window, name):
+def test_draft_is_dropped_if_its_save_finishes_after_back(window, name):
     console, held = window().load("keys").sign_in(), []
     console.go("new")
     console.enter("Name", name)
@@ -63,8 +63,8 @@ def test_a_form_that_is_saved_after_back_is_not_kept(window, name):
 
 
 @LONG
-def test_a_kept_page_hides_its_value_again(console, sm, user, name):
-    """Somebody who may not describe a secret has its value and its policy on one page."""
+def test_restored_page_hides_its_value_again(console, sm, user, name):
+    """For a caller without DescribeSecret, the console shows the value and the policy on one page."""
     value = new_value()
     arn = sm.create_secret(Name=name, SecretString=value)["ARN"]
     key = user(document(["secretsmanager:GetSecretValue", "secretsmanager:GetResourcePolicy"], Resource=arn))
@@ -79,7 +79,7 @@ def test_a_kept_page_hides_its_value_again(console, sm, user, name):
 
 
 @LONG
-def test_a_change_in_a_dialog_keeps_the_input_behind_it(console, sm, iam, name):
+def test_saving_a_dialog_keeps_unsaved_input_on_the_page(console, sm, iam, name):
     sm.create_secret(Name=name, SecretString="x")
     iam.create_user(UserName=name)
     console.load("secrets", name, "permissions").sign_in()
@@ -95,7 +95,7 @@ def test_a_change_in_a_dialog_keeps_the_input_behind_it(console, sm, iam, name):
 
 
 @LONG
-def test_what_is_typed_while_a_page_refreshes_stays(window, sm, name):
+def test_input_typed_during_a_refresh_is_kept(window, sm, name):
     sm.create_secret(Name=name, SecretString="x")
     console, held = window().load("secrets", name, "permissions").sign_in(), []
     console.front.wait_for()
@@ -109,7 +109,7 @@ def test_what_is_typed_while_a_page_refreshes_stays(window, sm, name):
 
 
 @LONG
-def test_signing_out_discards_a_kept_form(window, name):
+def test_signing_out_discards_drafts(window, name):
     console = window().load("new").sign_in()
     console.enter("Name", name)
     console.follow("Keys")
@@ -119,7 +119,7 @@ def test_signing_out_discards_a_kept_form(window, name):
 
 
 @LONG
-def test_a_dialog_with_input_outlasts_escape_and_back(console, sm, name):
+def test_dialog_with_input_survives_escape_and_back(console, sm, name):
     sm.create_secret(Name=name, SecretString="x")
     dialogs = console.page.locator("dialog")
     console.load("keys").sign_in().go("secrets", name)
@@ -140,14 +140,14 @@ def test_a_dialog_with_input_outlasts_escape_and_back(console, sm, name):
 
 
 @LONG
-def test_a_new_access_key_outlasts_escape_and_back(console, iam, name):
+def test_new_access_key_dialog_survives_escape_and_back(console, iam, name):
     iam.create_user(UserName=name)
     console.load("keys").sign_in().go("access", "users", name)
     console.press("Create access key")
     console.sees("The new access key")
     for _ in range(3):
         console.page.keyboard.press("Escape")
-    # A phone's Back button can be refused only once, unless the dialog has this.
+    # Without this attribute, a dialog can cancel a phone's Back button only once.
     expect(console.page.locator("dialog")).to_have_attribute("closedby", "none")
     console.back()
     console.press("Copy secret")
@@ -157,7 +157,7 @@ def test_a_new_access_key_outlasts_escape_and_back(console, iam, name):
 
 
 @LONG
-def test_an_area_that_was_opened_without_a_node_loads_when_the_node_is_back(window, fresh_node):
+def test_area_opened_during_an_outage_loads_when_the_node_returns(window, fresh_node):
     console = window(fresh_node).load("keys").sign_in()
     fresh_node.kill()
     console.follow("Parameters")

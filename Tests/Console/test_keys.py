@@ -1,4 +1,4 @@
-"""KMS keys."""
+"""The console's pages for KMS keys."""
 import pytest
 from looks import check
 from playwright.sync_api import expect
@@ -10,7 +10,7 @@ from support.node import ACCOUNT, new_value
 pytestmark = pytest.mark.about("kms")
 
 
-def test_a_key_is_made_rotated_used_and_disabled(console, node, sm, name):
+def test_key_is_created_rotated_used_and_disabled(console, node, sm, name):
     kms, alias = node.client(service="kms"), f"alias/{name}"
     sm.create_secret(Name=name, SecretString=new_value())
     console.load("keys").sign_in().press("Create key")
@@ -56,7 +56,7 @@ def test_the_managed_key_of_parameters_has_no_actions(window):
 
 
 @LONG
-def test_a_taken_alias_makes_no_key(window, node, name):
+def test_duplicate_alias_creates_no_key(window, node, name):
     kms = node.client(service="kms")
     kms.create_alias(AliasName=f"alias/{name}", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
     keys = kms.list_keys()["Keys"]
@@ -69,7 +69,7 @@ def test_a_taken_alias_makes_no_key(window, node, name):
 
 
 @LONG
-def test_a_policy_that_somebody_else_has_changed_is_not_overwritten(window, node):
+def test_concurrently_changed_key_policy_is_not_overwritten(window, node):
     kms = node.client(service="kms")
     key = kms.create_key()["KeyMetadata"]["KeyId"]
     console = window().load("keys", key).sign_in()
@@ -82,7 +82,7 @@ def test_a_policy_that_somebody_else_has_changed_is_not_overwritten(window, node
 
 
 @LONG
-def test_a_change_that_fails_after_its_page_was_left_is_told(window, node):
+def test_failure_is_shown_even_after_leaving_the_page(window, node):
     kms = node.client(service="kms")
     key = kms.create_key()["KeyMetadata"]["KeyId"]
     console, held = window().load("keys").sign_in(), []
@@ -99,7 +99,7 @@ def test_a_change_that_fails_after_its_page_was_left_is_told(window, node):
 
 
 @LONG
-def test_buttons_name_the_missing_right(window, node, user):
+def test_disabled_buttons_name_the_missing_permission(window, node, user):
     kms = node.client(service="kms")
     key = kms.create_key()["KeyMetadata"]["KeyId"]
     kms.enable_key_rotation(KeyId=key)
@@ -119,7 +119,7 @@ def test_buttons_name_the_missing_right(window, node, user):
 
 
 @LONG
-def test_the_looks(window, node):
+def test_accessibility_and_layout(window, node):
     kms = node.client(service="kms")
     kms.create_alias(AliasName="alias/shop", TargetKeyId=kms.create_key(Description="For the shop's secrets")["KeyMetadata"]["KeyId"])
     console = window().load("keys").sign_in()

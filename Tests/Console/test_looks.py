@@ -1,4 +1,4 @@
-"""Every page in both themes: axe-core finds nothing, and nothing is wider than the window."""
+"""Accessibility and layout in both themes: axe-core finds no violation, and nothing overflows the window."""
 import json
 
 import pytest
@@ -12,7 +12,7 @@ SECRET = "prod/shop/database"
 
 @pytest.fixture(scope="module")
 def shop(node, sm):
-    """Something for each page to show."""
+    """Creates sample data for the pages to show."""
     login = {"engine": "postgres", "host": "db.example.org", "port": 5432, "username": "shop", "password": "an example"}
     sm.create_secret(Name=SECRET, Description="The shop's database login", SecretString=json.dumps(login), Tags=[{"Key": "team", "Value": "shop"}])
     sm.create_secret(Name="prod/shop/payments", Description="Token for the payment provider", SecretString="x")
@@ -24,7 +24,7 @@ def shop(node, sm):
         Turn(node, function).work(json.dumps({**login, "password": "another example"})).end()
 
 
-def test_the_way_to_a_first_secret(window, fresh_node):
+def test_first_run_and_outage_pages_are_accessible(window, fresh_node):
     node = fresh_node
     console = window(node).load()
     console.offer({"AccessKeyId": node.access_key_id, "SecretAccessKey": "wrong"})
@@ -40,7 +40,7 @@ def test_the_way_to_a_first_secret(window, fresh_node):
 
 
 @LONG
-def test_the_pages_of_secrets(window, shop):
+def test_rotation_tab_is_accessible(window, shop):
     console = window().load().sign_in()
     console.go("secrets", SECRET, "rotation")
     check(console, "rotation")

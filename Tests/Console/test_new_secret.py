@@ -1,4 +1,4 @@
-"""The form for a new secret, and its generator. What they did is looked up with boto3."""
+"""The form for a new secret, and its password generator. Results are verified with boto3."""
 import json
 import re
 import subprocess
@@ -16,7 +16,7 @@ from support.node import ACCOUNT, new_value
 
 pytestmark = pytest.mark.about("secrets")
 
-# Each byte comes equally often, so a fair generator draws each character equally often.
+# The fake random source yields each byte equally often, so an unbiased generator picks each character equally often.
 COUNTED_DRAW = """async alphabet => {
     const { password } = await import("/console/secrets/generator.js");
     let next = 0;
@@ -64,14 +64,14 @@ def test_a_name_and_a_generated_value_are_enough(console, sm, name):
     assert re.fullmatch("[0-9a-f]{64}", value_of(sm, f"{name}/other"))
 
 
-def test_the_generator_favors_no_character_and_leaves_out_no_class(window):
+def test_generator_is_unbiased_and_uses_every_character_class(window):
     page, alphabet = window().load().page, "".join(map(chr, range(48, 110)))
     assert set(page.evaluate(SHORT_DRAWS)) == {"ab", "ba"}
     assert Counter(page.evaluate(COUNTED_DRAW, alphabet)) == dict.fromkeys(alphabet, 12)
 
 
 @LONG
-def test_the_whole_form_and_its_code_make_the_same_secret(console, node, sm, name, tmp_path):
+def test_form_and_generated_code_create_the_same_secret(console, node, sm, name, tmp_path):
     value, description = new_value(), """It's "${quoted}" $(not run) \\"""
     console.load("new").sign_in().enter("Name", name)
     console.press("Database login")
@@ -109,7 +109,7 @@ def test_the_whole_form_and_its_code_make_the_same_secret(console, node, sm, nam
 
 @LONG
 @pytest.mark.parametrize(("language", "value"), [("CLI", "hidden"), ("Python", "für\r\n")], ids=["CLI", "Python"])
-def test_the_code_keeps_texts_as_they_are(window, node, sm, name, tmp_path, language, value):
+def test_generated_code_preserves_text_exactly(window, node, sm, name, tmp_path, language, value):
     console = window().load("new").sign_in()
     console.enter("Name", name)
     console.unfold("Description and tags")
@@ -122,7 +122,7 @@ def test_the_code_keeps_texts_as_they_are(window, node, sm, name, tmp_path, lang
 
 
 @LONG
-def test_who_may_not_set_a_policy_is_refused_or_keeps_its_text(window, sm, user, name):
+def test_without_policy_permission_the_form_is_refused_or_the_policy_text_is_kept(window, sm, user, name):
     console = window().load("new", name=name).sign_in(user(document("secretsmanager:CreateSecret", Resource="*")))
     console.enter("Value of row 1", "x")
     console.unfold("Resource policy")
@@ -131,7 +131,7 @@ def test_who_may_not_set_a_policy_is_refused_or_keeps_its_text(window, sm, user,
     console.sees("Storing a resource policy needs secretsmanager:PutResourcePolicy")
     assert not sm.list_secrets(Filters=[{"Key": "name", "Values": [name]}])["SecretList"]
 
-    # A right for other secrets shows as too little only once this one exists.
+    # A permission that covers only other secrets is found to be insufficient only after this secret is created.
     statements = [
         {"Effect": "Allow", "Action": "secretsmanager:CreateSecret", "Resource": "*"},
         {"Effect": "Allow", "Action": "secretsmanager:PutResourcePolicy", "Resource": "arn:aws:secretsmanager:*:*:secret:other/*"},
@@ -148,7 +148,7 @@ def test_who_may_not_set_a_policy_is_refused_or_keeps_its_text(window, sm, user,
 
 
 @LONG
-def test_looks(window):
+def test_accessibility_and_layout(window):
     console = window().load("new", name="prod/shop/").sign_in()
     check(console, "new")
     console.press(".env file")

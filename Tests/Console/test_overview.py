@@ -1,4 +1,4 @@
-"""The first page: findings, expiry and recent changes."""
+"""The Overview page: findings, expiry and recent changes."""
 import json
 import re
 from datetime import datetime, timedelta, timezone
@@ -41,7 +41,7 @@ def calls(console):
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
-    """Of its own, so that it has these findings and no others."""
+    """A separate node, so that it has exactly the findings set up here."""
     node = Node(tmp_path_factory.mktemp("overview"))
     try:
         node.init()
@@ -76,7 +76,7 @@ def iam(node):
 
 
 def test_each_finding_leads_to_its_fix(console):
-    # The ninth comes when the rotation's retry has waited for a runner.
+    # A ninth finding appears once the rotation's retry has waited for a runner.
     console.load().sign_in().sees(re.compile("Findings[89] to fix"), "5 expired", "1 of 1 answer", "Not scheduled", MARKUP)
     expect(console.page.locator("main img")).to_have_count(0)
     expect(card(console, "Needs attention").locator(".good")).to_have_count(0)
@@ -98,7 +98,7 @@ def test_each_finding_leads_to_its_fix(console):
 
 
 @LONG
-def test_expiry_and_changes_come_without_a_walk_over_the_secrets(window):
+def test_expiry_and_recent_changes_load_without_scanning_secrets(window):
     console = window().load().sign_in()
     expiring = card(console, "Expires soon").locator("li")
     expect(expiring).to_have_text([
@@ -112,7 +112,7 @@ def test_expiry_and_changes_come_without_a_walk_over_the_secrets(window):
 
 
 @LONG
-def test_a_reader_of_one_folder_gets_the_news_of_that_folder(console, reader):
+def test_folder_reader_sees_findings_and_changes_for_that_folder(console, reader):
     console.load().sign_in(reader("prod/shop/")).sees("your 5 secrets", "conclave:GetStatus", "cloudtrail:LookupEvents")
     expect(card(console, "Needs attention").locator("strong")).to_have_text(["prod/shop/database", "prod/shop/webhook"])
     expect(card(console, "Expires soon").locator("a")).to_have_text(["prod/shop/tls", "prod/shop/stripe-api-key"])
@@ -120,13 +120,13 @@ def test_a_reader_of_one_folder_gets_the_news_of_that_folder(console, reader):
     expect(console.page.locator("main .good")).to_have_count(0)
     console.misses("prod/mail")
     console.lacks("Store a new secret", "secretsmanager:CreateSecret")
-    # A visit leaves no refusals in the audit trail.
+    # The page makes no call that would be denied, so a visit adds no denials to the audit trail.
     assert not {"GetStatus", "ListSecrets", "LookupEvents"} & set(calls(console))
     console.follow("prod/shop/")
     console.sees("stripe-api-key")
 
 
-def test_somebody_without_rights_is_not_told_that_all_is_well(window, iam):
+def test_user_without_permissions_sees_no_healthy_status(window, iam):
     name = iam.create_user(UserName=new_name("user-"))["User"]["UserName"]
     console = window().load().sign_in(iam.create_access_key(UserName=name)["AccessKey"])
     console.sees("cannot tell what needs attention", "You can see no secret yet")
@@ -135,7 +135,7 @@ def test_somebody_without_rights_is_not_told_that_all_is_well(window, iam):
 
 
 @LONG
-def test_an_empty_account_is_green_only_while_all_is_known(window, fresh_node):
+def test_empty_account_is_green_only_while_all_findings_are_known(window, fresh_node):
     console = window(fresh_node)
     console.page.clock.install()
     console.load().sign_in().sees("No secrets yet", "Nothing that you can see needs attention", "conclave cluster account set")
@@ -150,7 +150,7 @@ def test_an_empty_account_is_green_only_while_all_is_known(window, fresh_node):
 
 
 @LONG
-def test_the_looks(window, reader, fresh_node):
+def test_accessibility_and_layout(window, reader, fresh_node):
     console = window().load().sign_in()
     console.press("Show 2 more secret-expired")
     check(console, "overview-findings")

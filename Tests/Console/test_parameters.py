@@ -1,4 +1,6 @@
-"""Parameters in the console: the list, a new one, its value, details, history, labels and tags, and people with rights on one path."""
+"""Parameters in the console: listing, creation, values, details, history, labels, tags, and users with permissions on
+one path.
+"""
 import json
 from datetime import datetime, timedelta, timezone
 
@@ -8,7 +10,7 @@ from playwright.sync_api import expect
 
 from support.marks import LONG
 from support.node import new_name, new_value
-from support.parameters import ByHand, arn, described, get, history, parameter_policy, put, statement, tag_list, tags
+from support.parameters import RawSSM, arn, described, get, history, parameter_policy, put, statement, tag_list, tags
 
 pytestmark = pytest.mark.about("parameterstore")
 
@@ -30,13 +32,13 @@ def person(user):
     return lambda *statements: user(json.dumps({"Version": "2012-10-17", "Statement": statements}))
 
 
-def decryptions(console):
+def decrypt_count(console):
     return sum('"WithDecryption":true' in (request.post_data or "") for request in console.requests)
 
 
 @LONG
-def test_folders_search_and_pages(console, node, ssm, path):
-    ByHand(node).put_all([f"{path}/many/{number:02}" for number in range(51)] + [f"{path}/pay/eu/Stripe-key", f"{path}/top"])
+def test_list_has_folders_search_and_pagination(console, node, ssm, path):
+    RawSSM(node).put_all([f"{path}/many/{number:02}" for number in range(51)] + [f"{path}/pay/eu/Stripe-key", f"{path}/top"])
     console.load("parameters", folder=path).sign_in()
     console.lists(["many/", "pay/", "top"])
     console.sees("51 parameters", "2 folders, 1 parameter · 53 parameters in all")
@@ -55,7 +57,7 @@ def test_folders_search_and_pages(console, node, ssm, path):
     console.lists(["50"])
 
 
-def test_a_secure_string_from_its_form_to_its_deletion(console, ssm, path):
+def test_secure_string_is_created_read_edited_and_deleted(console, ssm, path):
     name, value, newer = f"{path}/token", new_value(), new_value()
     put(ssm, f"{path}/taken")
     console.load("parameters", folder=path).sign_in()
@@ -77,7 +79,7 @@ def test_a_secure_string_from_its_form_to_its_deletion(console, ssm, path):
     for tab in "history", "tags", "overview":
         console.go("parameters", name, tab)
         console.misses(value)
-    assert decryptions(console) == 0
+    assert decrypt_count(console) == 0
     console.press("Retrieve value")
     console.sees(value)
     console.press("Edit value")
@@ -93,7 +95,7 @@ def test_a_secure_string_from_its_form_to_its_deletion(console, ssm, path):
 
 
 @LONG
-def test_an_edit_that_collides_is_caught(console, ssm, path):
+def test_conflicting_edit_is_detected(console, ssm, path):
     put(ssm, path, Value="first")
     console.load("parameters", path).sign_in()
     console.press("Edit value")
@@ -124,7 +126,7 @@ def test_an_edit_that_collides_is_caught(console, ssm, path):
 
 
 @LONG
-def test_history_and_labels(console, ssm, path):
+def test_history_compares_labels_and_restores_versions(console, ssm, path):
     def labels():
         return [version["Labels"] for version in history(ssm, path)]
 
@@ -156,7 +158,7 @@ def test_history_and_labels(console, ssm, path):
 
 
 @LONG
-def test_details_and_tags_and_markup_stays_text(console, ssm, path):
+def test_details_and_tags_are_editable_and_markup_is_escaped(console, ssm, path):
     name, hourly = f"{path}/motd", parameter_policy("NoChangeNotification", After="36", Unit="Hours")
     put(ssm, name, Value=MARKUP, Description=MARKUP, Tier="Advanced", Policies=json.dumps([hourly]), Tags=tag_list(old="x"))
     console.load("parameters", folder=path).sign_in()
@@ -166,7 +168,7 @@ def test_details_and_tags_and_markup_stays_text(console, ssm, path):
     console.press("Edit details")
     console.enter("Description", "")
     console.unfold("Tier, expiry and reminders")
-    # Each part of the date is a stop for the Tab key, which `Console` cannot count.
+    # Fill these fields directly: each part of a date input is a tab stop, which `Console` cannot count.
     expiry, days = (console.front.get_by_label(label, exact=True) for label in ("Expires", "Remind days before it expires"))
     days.fill("14")
     console.press("Save")
@@ -188,7 +190,7 @@ def test_details_and_tags_and_markup_stays_text(console, ssm, path):
 
 
 @LONG
-def test_somebody_who_may_read_one_path(console, node, ssm, path, person):
+def test_path_reader_can_read_only_that_path(console, node, ssm, path, person):
     value = put(ssm, f"{path}/app/password", Type="SecureString")
     put(ssm, f"{path}/other/password")
     console.load("parameters").sign_in(person(statement("Allow", "GetParameter", arn(node, f"{path}/app/*"))))
@@ -207,7 +209,7 @@ def test_somebody_who_may_read_one_path(console, node, ssm, path, person):
 
 
 @LONG
-def test_somebody_who_may_change_one_path_and_list_nothing(console, node, ssm, path, person):
+def test_path_writer_can_edit_without_list_permission(console, node, ssm, path, person):
     name = f"{path}/host"
     console.load("parameters").sign_in(person(statement("Allow", "*", arn(node, f"{path}/*")), statement("Deny", "DescribeParameters")))
     console.sees("ssm:DescribeParameters", "You can open a parameter")
@@ -225,7 +227,7 @@ def test_somebody_who_may_change_one_path_and_list_nothing(console, node, ssm, p
 
 @pytest.fixture(scope="module")
 def shop(ssm):
-    """Something for each page to show."""
+    """Creates sample data for the pages to show."""
     soon = (datetime.now(timezone.utc) + timedelta(days=12)).strftime("%Y-%m-%dT%H:%M:%SZ")
     expiry = json.dumps([parameter_policy("Expiration", Timestamp=soon), parameter_policy("ExpirationNotification", Before="7", Unit="Days")])
     for name in "db/host", "db/port", "db/user", "mail/relay", "wide" * 40:
@@ -239,12 +241,12 @@ def shop(ssm):
 
 
 @LONG
-def test_the_look_of_the_list(window, shop):
+def test_list_accessibility_and_layout(window, shop):
     check(window().load("parameters", folder="/prod/shop/").sign_in(), "parameters")
 
 
 @LONG
-def test_the_look_of_the_other_pages(window, shop):
+def test_other_pages_accessibility_and_layout(window, shop):
     console = window().load("parameters", create="/prod/shop/").sign_in()
     check(console, "parameter-new")
     console.go("parameters", "/prod/shop/origins")
@@ -262,7 +264,7 @@ def test_the_look_of_the_other_pages(window, shop):
     for tab in "tags", "activity", "history":
         console.go("parameters", "/prod/shop/api-url", tab)
         check(console, f"parameter-{tab}")
-    for name, way_out in ("Show", "Close"), ("Compare", "Close"), ("Restore", "Cancel"), ("Add label to", "Cancel"):
+    for name, dismiss in ("Show", "Close"), ("Compare", "Close"), ("Restore", "Cancel"), ("Add label to", "Cancel"):
         console.press(f"{name} version 1")
         check(console, f"parameter-{name.split()[0].lower()}")
-        console.press(way_out)
+        console.press(dismiss)

@@ -1,4 +1,4 @@
-"""A secret's tab Permissions: who has access, grants, and the resource policy."""
+"""A secret's Permissions tab: who has access, grants, and the resource policy."""
 import json
 
 import pytest
@@ -31,15 +31,15 @@ def grant(console, kind, name, access, pattern):
     console.press("Grant")
 
 
-def is_new_to_the_command(node, *arguments):
-    """The command compares the policy's name and its text, byte for byte."""
+def cli_grant_changes(node, *arguments):
+    """Whether `conclave access grant` changes anything. It compares the policy's name and text byte for byte."""
     done = conclave("access", "grant", *arguments, "--format", "json", **node.client_environment())
     assert done.returncode == 0, done.stderr
     return json.loads(done.stdout)["changed"]
 
 
 @LONG
-def test_grants_are_those_of_the_command_and_the_list_says_why(console, node, iam, name, secret):
+def test_console_grants_match_the_cli_and_the_list_explains_access(console, node, iam, name, secret):
     iam.create_user(UserName=name)
     iam.create_group(GroupName=f"team-{name}")
     iam.add_user_to_group(GroupName=f"team-{name}", UserName=name)
@@ -58,8 +58,8 @@ def test_grants_are_those_of_the_command_and_the_list_says_why(console, node, ia
     expect(console.row(f"role-{name}")).to_contain_text("YesConditional")
     expect(console.row(f"role-{name}")).to_contain_text("Can be assumed by 1 principal")
     check(console, "who-has-access")
-    assert not is_new_to_the_command(node, "--group", f"team-{name}", "--write", f"{name}/*")
-    assert not is_new_to_the_command(node, "--role", f"role-{name}", "--read", secret)
+    assert not cli_grant_changes(node, "--group", f"team-{name}", "--write", f"{name}/*")
+    assert not cli_grant_changes(node, "--role", f"role-{name}", "--read", secret)
     assert iam.get_role_policy(RoleName=f"role-{name}", PolicyName="own")["PolicyDocument"] == json.loads(by_agent)
     console.follow(f"team-{name}")
     console.follow(name)
@@ -67,9 +67,9 @@ def test_grants_are_those_of_the_command_and_the_list_says_why(console, node, ia
 
 
 @LONG
-def test_a_grant_overwrites_nothing_and_becomes_a_managed_policy_without_room(console, node, iam, name, secret):
+def test_grant_overwrites_nothing_and_falls_back_to_a_managed_policy(console, node, iam, name, secret):
     iam.create_user(UserName=name)
-    assert is_new_to_the_command(node, "--user", name, "--read", secret)
+    assert cli_grant_changes(node, "--user", name, "--read", secret)
     (policy,) = iam.list_user_policies(UserName=name)["PolicyNames"]
     edited = document(READ, Resource="arn:aws:secretsmanager:*:*:secret:" + "x" * 1_800)
     iam.put_user_policy(UserName=name, PolicyName=policy, PolicyDocument=edited)
@@ -83,7 +83,7 @@ def test_a_grant_overwrites_nothing_and_becomes_a_managed_policy_without_room(co
     console.press("Grant")
     console.sees("Access is granted", f"managed policy conclave-read-{name}")
     assert iam.get_user_policy(UserName=name, PolicyName=policy)["PolicyDocument"] == json.loads(edited)
-    assert not is_new_to_the_command(node, "--user", name, "--read", f"{name}/*")
+    assert not cli_grant_changes(node, "--user", name, "--read", f"{name}/*")
 
 
 def test_the_resource_policy_is_built_checked_and_saved(console, sm, iam, name, secret):
@@ -115,7 +115,7 @@ def test_the_resource_policy_is_built_checked_and_saved(console, sm, iam, name, 
 
 
 @LONG
-def test_no_verdict_outlasts_the_text_that_it_is_about(window, iam, name, secret):
+def test_editing_the_policy_clears_earlier_check_results(window, iam, name, secret):
     reader = iam.create_user(UserName=name)["User"]["Arn"]
     console, held = window().load("secrets", secret, "permissions").sign_in(), []
     editor = console.page.get_by_label("Policy", exact=True)
@@ -133,7 +133,7 @@ def test_no_verdict_outlasts_the_text_that_it_is_about(window, iam, name, secret
 
 
 @LONG
-def test_the_right_to_remove_a_policy_is_enough_to_remove_it(window, sm, user, secret):
+def test_delete_resource_policy_permission_suffices_to_remove_a_policy(window, sm, user, secret):
     arn = sm.put_resource_policy(SecretId=secret, ResourcePolicy=document(READ, Principal={"AWS": ACCOUNT}, Resource="*"))["ARN"]
     rights = [f"secretsmanager:{action}" for action in ("DescribeSecret", "GetResourcePolicy", "DeleteResourcePolicy")]
     console = window().load("secrets", secret, "permissions").sign_in(user(document(rights, Resource=arn)))
@@ -155,7 +155,7 @@ def test_the_root_can_remove_a_policy_that_denies_everything(window, sm, name):
 
 
 @LONG
-def test_who_may_read_one_folder_is_told_what_the_tab_needs(console, reader, name, secret):
+def test_folder_reader_sees_the_permissions_that_the_tab_needs(console, reader, name, secret):
     console.load("secrets", secret, "permissions").sign_in(reader(f"{name}/"))
     console.sees("for conclave:ListSecretAccess", "for secretsmanager:GetResourcePolicy")
     console.lacks("Grant access", "iam:PutRolePolicy")

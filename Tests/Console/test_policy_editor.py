@@ -1,4 +1,4 @@
-"""The policy editor: its form, its colours, and errors at their line."""
+"""The policy editor: its statement form, syntax highlighting, and errors marked at their line."""
 import json
 
 import pytest
@@ -13,8 +13,9 @@ GOOD = {"Effect": "Allow", "Action": "secretsmanager:GetSecretValue", "Resource"
 TRUSTED = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": ACCOUNT}}
 
 
-def two(first, **changes):
-    """A policy whose second statement has the changes. None removes an element."""
+def two_statements(first, **changes):
+    """Returns a policy with `first` and a copy of it that has `changes` applied. A value of None removes that element.
+    """
     second = {name: value for name, value in {**first, **changes}.items() if value is not None}
     return "\n" + json.dumps({"Version": "2012-10-17", "Statement": [first, second]}, indent=2, ensure_ascii=False)
 
@@ -23,7 +24,7 @@ def last_line_with(text, part):
     return max(number for number, line in enumerate(text.split("\n"), 1) if part in line)
 
 
-def marks(console, line):
+def assert_line_marked(console, line):
     expect(console.front.locator(".faulty")).to_have_count(1)
     expect(console.front.locator(".line").nth(line - 1)).to_have_class("line faulty")
 
@@ -36,18 +37,18 @@ def marks(console, line):
         ('{"a": 1,\n"a": 2\n}', '"a"', "occurs twice"),
         ('{\n"a": "open\n}', '"a"', "closing quote"),
         ('{\n"a": {\n"b": 1', '"b"', "ends too early"),
-        (two(GOOD, Effect="allow"), '"allow"', "Effect must be"),
-        (two(GOOD, Resouce="*"), "Resouce", "is not an element"),
-        (two(GOOD, Resource=None), "    {", "must contain resources"),
-        (two(GOOD, Resource=["*", "prod/db"]), "prod/db", "ARN format"),
-        (two(GOOD, Action=["s3:Get*", "GetSecretValue", "s3:List*"]), '"GetSecretValue"', "prefaced by a vendor"),
-        (two(GOOD, Principal="*"), "Principal", "should not specify a principal"),
-        (two(GOOD, Condition={"StringEquals": {"aws:UserAgent": "€"}}), "€", "printable ASCII"),
+        (two_statements(GOOD, Effect="allow"), '"allow"', "Effect must be"),
+        (two_statements(GOOD, Resouce="*"), "Resouce", "is not an element"),
+        (two_statements(GOOD, Resource=None), "    {", "must contain resources"),
+        (two_statements(GOOD, Resource=["*", "prod/db"]), "prod/db", "ARN format"),
+        (two_statements(GOOD, Action=["s3:Get*", "GetSecretValue", "s3:List*"]), '"GetSecretValue"', "prefaced by a vendor"),
+        (two_statements(GOOD, Principal="*"), "Principal", "should not specify a principal"),
+        (two_statements(GOOD, Condition={"StringEquals": {"aws:UserAgent": "€"}}), "€", "printable ASCII"),
     ]),
     ("role", "Trust policy", [
-        (two(TRUSTED, Principal={"AWS": f"arn:aws:iam::{ACCOUNT}:user/nobody-at-all"}), "nobody-at-all", "Invalid principal"),
-        (two(TRUSTED, Resource="*"), "Resource", "prohibited field"),
-        (two(TRUSTED, Action="s3:Get*"), "s3:", "only specify STS"),
+        (two_statements(TRUSTED, Principal={"AWS": f"arn:aws:iam::{ACCOUNT}:user/nobody-at-all"}), "nobody-at-all", "Invalid principal"),
+        (two_statements(TRUSTED, Resource="*"), "Resource", "prohibited field"),
+        (two_statements(TRUSTED, Action="s3:Get*"), "s3:", "only specify STS"),
     ]),
 ], ids=["identity", "trust"])
 def test_syntax_errors_and_refusals_are_shown_at_their_line(console, name, noun, label, faults):
@@ -58,10 +59,10 @@ def test_syntax_errors_and_refusals_are_shown_at_their_line(console, name, noun,
         console.press("Create")
         line = last_line_with(text, culprit)
         console.sees(sentence, f"Line {line}")
-        marks(console, line)
+        assert_line_marked(console, line)
 
 
-def test_the_form_adds_to_a_policy_and_keeps_what_it_has(console, node, iam, sm, name):
+def test_form_adds_statements_and_keeps_existing_ones(console, node, iam, sm, name):
     own = '{"Sid":"Own","Effect":"Deny","Action":"s3:*","Resource":"arn:aws:s3:::<b>x</b>","Condition":{"NumericEquals":{"s3:max-keys":1.10}}}'
     arn = iam.create_policy(PolicyName=name, PolicyDocument=f'{{"Version":"2012-10-17","Statement":{own}}}')["Policy"]["Arn"]
     iam.create_user(UserName=name)
@@ -97,7 +98,7 @@ def test_the_form_adds_to_a_policy_and_keeps_what_it_has(console, node, iam, sm,
 
 
 @LONG
-def test_the_denials_of_a_resource_policy_hold(console, node, sm, iam, user, name):
+def test_deny_statements_from_the_form_take_effect(console, node, sm, iam, user, name):
     sm.create_secret(Name=name, SecretString="x")
     keys = [user(document("secretsmanager:GetSecretValue", Resource="*")) for _ in range(2)]
 

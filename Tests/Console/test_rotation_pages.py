@@ -1,4 +1,4 @@
-"""A secret's tab Rotation, and the page of rotations, functions and runners."""
+"""A secret's Rotation tab, and the page that lists rotations, functions and runners."""
 from __future__ import annotations
 
 import re
@@ -103,7 +103,7 @@ def test_a_schedule_is_edited_and_untouched_rules_stay_as_written(console, node,
 
 
 def test_the_page_lists_rotations_functions_and_runners(console, node, iam, name):
-    finish(node, sound := begin(node, f"{name}/a"))
+    finish(node, working := begin(node, f"{name}/a"))
     failing = command(node, "function", "create", name, "--kind", "valkey", "--secret", f"{name}/*").stdout.strip()
     Turn(node, begin(node, f"{name}/z", failing, "cron(0 16 ? * SAT *)")).end("refused")
     call(node, "ReceiveInvocations", ReceiptId=new_token(), Runner=f"<b>{name}</b>", Functions=["<i>none</i>"])
@@ -113,7 +113,7 @@ def test_the_page_lists_rotations_functions_and_runners(console, node, iam, name
     console.follow("Runners")
     expect(console.row(f"<b>{name}</b>")).to_contain_text("<i>none</i>")
     console.follow("Functions")
-    expect(console.row(sound.split(":")[-1])).to_contain_text(f"{name}/a")
+    expect(console.row(working.split(":")[-1])).to_contain_text(f"{name}/a")
     console.press(f"Delete {name}", "Delete")
     console.sees(f"{name} rotates {name}/z")
     node.client().cancel_rotate_secret(SecretId=f"{name}/z")
@@ -131,7 +131,7 @@ def test_the_page_lists_rotations_functions_and_runners(console, node, iam, name
 
 
 @LONG
-def test_who_lacks_rights_is_told_which(console, window, reader, user, node, name):
+def test_missing_permissions_are_named(console, window, reader, user, node, name):
     Turn(node, begin(node, f"{name}/db")).end(MARKUP)
     console.load("secrets", f"{name}/db", "rotation").sign_in(reader(f"{name}/"))
     console.sees("Every 30 days", "Rotation state unknown", "conclave:DescribeRotation")
@@ -153,7 +153,7 @@ def test_who_lacks_rights_is_told_which(console, window, reader, user, node, nam
 
 
 @LONG
-def test_a_failing_rotation_is_first_among_more_than_one_page(window, fresh_node):
+def test_failing_rotation_is_listed_first_across_pages(window, fresh_node):
     function = register(fresh_node)
     for number in range(105):
         begin(fresh_node, f"app/{number:03}", function)
@@ -165,7 +165,7 @@ def test_a_failing_rotation_is_first_among_more_than_one_page(window, fresh_node
 
 
 @LONG
-def test_how_rotations_look(window, fresh_node):
+def test_accessibility_and_layout(window, fresh_node):
     node = fresh_node
     console = window(node).load("rotation", "runners").sign_in()
     check(console, "runners-none")

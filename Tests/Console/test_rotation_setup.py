@@ -1,4 +1,4 @@
-"""A first rotation, set up in the console from start to end."""
+"""Setting up a secret's first rotation in the console, from start to finish."""
 from __future__ import annotations
 
 import json
@@ -20,7 +20,8 @@ from support.runner import running
 pytestmark = pytest.mark.about("rotation")
 
 NO_RUNNER = re.compile("No runner (is running|takes the function)")
-# What is chosen, the words for it, the expression, and what holds for the start of each window.
+# Each entry has the form choices, the expected description, the schedule expression, and a pattern for each window's
+# start time.
 SCHEDULES = [
     ({"Rotate": "Several times a day", "Interval": "Every 8 hours"}, "Every 8 hours", "rate(8 hours)", r" (00|08|16):"),
     ({"Rotate": "Daily", "From (UTC)": "03:00"}, "Every day from 03:00 UTC", "cron(0 3 * * ? *)", r" 03:"),
@@ -51,8 +52,10 @@ def value_of(sm, name):
     return json.loads(sm.get_secret_value(SecretId=name)["SecretString"])
 
 
-def made_for(node, iam, name):
-    """All that a function is, without its name."""
+def function_config(node, iam, name):
+    """Returns a function's settings, policy and role as JSON, with its name masked so that two functions can be
+    compared.
+    """
     functions, role = node.client(service="lambda"), f"{name}@{node.region}"
     settings = functions.get_function_configuration(FunctionName=name)
     parts = [
@@ -62,7 +65,7 @@ def made_for(node, iam, name):
     return json.dumps(parts, sort_keys=True).replace(name, "NAME")
 
 
-def test_a_first_rotation_is_set_up_left_resumed_and_finished(console, node, sm, name, tmp_path):
+def test_rotation_setup_can_be_interrupted_and_resumed(console, node, sm, name, tmp_path):
     sm.create_secret(Name=f"{name}/key", SecretString=json.dumps({"issuer": "shop", "key": "first"}))
     console.load("rotation").sign_in().press("Set up rotation")
     console.enter("Secret", f"{name}/key")
@@ -102,7 +105,7 @@ def test_a_first_rotation_is_set_up_left_resumed_and_finished(console, node, sm,
     ("MySQL or MariaDB, one user", {}, "--kind mysql-single-user"),
     ("MySQL or MariaDB, alternating users", {"Administrator's secret": "{}/keeper"}, "--kind mysql-alternating-users --read-secret {}/keeper"),
 ])
-def test_the_console_makes_what_the_command_makes(window, node, sm, iam, name, kind, entries, options):
+def test_console_creates_the_same_function_as_the_cli(window, node, sm, iam, name, kind, entries, options):
     for secret in ("app", "keeper"):
         sm.create_secret(Name=f"{name}/{secret}", SecretString='{"port": 12345678901234567890}')
     console = window().load("rotation", "setup", secret=f"{name}/app").sign_in()
@@ -113,13 +116,13 @@ def test_the_console_makes_what_the_command_makes(window, node, sm, iam, name, k
     console.sees("The function is created.", "--allow-url-host=rotate.example.org" if "URL" in entries else NO_RUNNER)
     made = command(node, "function", "create", f"shell-{name}", "--secret", f"{name}/app", *options.format(name).split())
     assert made.returncode == 0, made.stderr
-    assert made_for(node, iam, f"page-{name}") == made_for(node, iam, f"shell-{name}")
+    assert function_config(node, iam, f"page-{name}") == function_config(node, iam, f"shell-{name}")
     named = {"masterarn": f"{name}/keeper"} if "Administrator's secret" in entries else {}
     assert value_of(sm, f"{name}/app") == {"port": 12345678901234567890, **named}
 
 
 @LONG
-def test_a_refused_function_leaves_no_role_and_no_new_value(window, user, node, sm, iam, name):
+def test_denied_function_creation_leaves_no_role_and_no_new_value(window, user, node, sm, iam, name):
     sm.create_secret(Name=name, SecretString='{"masterarn": "former"}')
     sm.create_secret(Name=f"{name}/keeper", SecretString=new_value())
     key = user(document(["secretsmanager:*", "iam:*", "lambda:*"], Resource="*"))
@@ -134,7 +137,7 @@ def test_a_refused_function_leaves_no_role_and_no_new_value(window, user, node, 
 
 
 @LONG
-def test_an_existing_function_gets_the_rights_that_it_lacks(console, node, sm, name):
+def test_existing_function_is_granted_its_missing_permissions(console, node, sm, name):
     sm.create_secret(Name=name, SecretString=new_value())
     assert command(node, "function", "create", name, "--kind", "generated", "--secret", "another").returncode == 0
     node.client(service="lambda").remove_permission(FunctionName=name, StatementId="rotation")
@@ -149,7 +152,7 @@ def test_an_existing_function_gets_the_rights_that_it_lacks(console, node, sm, n
 
 
 @LONG
-def test_the_dates_of_a_schedule_are_those_of_the_node(console, node, sm, name):
+def test_schedule_preview_matches_the_nodes_dates(console, node, sm, name):
     function = register(node).split(":")[-1]
     sm.create_secret(Name=name, SecretString=new_value())
     console.load("rotation", "setup", secret=name, function=function, step="schedule").sign_in()
@@ -183,7 +186,7 @@ def test_the_dates_of_a_schedule_are_those_of_the_node(console, node, sm, name):
 
 
 @LONG
-def test_postgresql_from_start_to_end(console, node, sm, name, tmp_path):
+def test_postgresql_rotation_works_end_to_end(console, node, sm, name, tmp_path):
     with serving(PostgreSQL) as database, running(node, tmp_path, "--trust-file", database.authority.file, "--function", f"{name}-app"):
         first = database.new_user()
         sm.create_secret(Name=f"{name}/keeper", SecretString=json.dumps(database.administrator))
@@ -208,7 +211,7 @@ def test_postgresql_from_start_to_end(console, node, sm, name, tmp_path):
 
 
 @LONG
-def test_how_the_set_up_looks(window, node, sm):
+def test_accessibility_and_layout(window, node, sm):
     secret = "prod/payments/orders-db"
     for each in (secret, "prod/payments/db-admin"):
         sm.create_secret(Name=each, SecretString=json.dumps({"engine": "postgres", "password": new_value()}))
@@ -236,7 +239,7 @@ def test_how_the_set_up_looks(window, node, sm):
 
 
 @LONG
-def test_the_proposed_name_of_a_function_is_free(window, node, sm, name):
+def test_suggested_function_name_is_not_taken(window, node, sm, name):
     short = name[:20]
     sm.create_secret(Name=short, SecretString="x")
     assert command(node, "function", "create", short, "--secret", short, "--kind", "generated").returncode == 0

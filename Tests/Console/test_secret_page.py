@@ -1,4 +1,4 @@
-"""A secret's page: its value, the ways to use it, versions, tags and replicas. What the flows did is looked up with boto3."""
+"""A secret's page: its value, usage snippets, versions, tags and replicas. Results are verified with boto3."""
 import json
 import re
 import subprocess
@@ -53,7 +53,7 @@ def test_members_are_revealed_and_copied_one_by_one(console, sm, reader, name):
 
 
 @LONG
-def test_who_may_only_read_is_told_the_right_of_each_change(window, sm, reader, name):
+def test_read_only_user_sees_the_permission_that_each_change_needs(window, sm, reader, name):
     first = sm.create_secret(Name=f"{name}/db", SecretString="a", Tags=[{"Key": "team", "Value": "shop"}])["VersionId"]
     sm.put_secret_value(SecretId=f"{name}/db", SecretString="b")
     console = window().load().sign_in(reader(f"{name}/"))
@@ -74,7 +74,7 @@ def test_who_may_only_read_is_told_the_right_of_each_change(window, sm, reader, 
 
 
 @LONG
-def test_the_snippets_get_the_value_whatever_the_names(console, node, sm, name, tmp_path):
+def test_snippets_work_with_special_characters_in_names(console, node, sm, name, tmp_path):
     name, key, value = f"-{name}/=1+@", """it's "$(touch run)" #a.b\\*ü""", new_value()
     text = json.dumps({key: value, "line\nend": ""})
     sm.create_secret(Name=name, SecretString=text)
@@ -110,10 +110,10 @@ def test_the_snippets_get_the_value_whatever_the_names(console, node, sm, name, 
     assert entry["remoteRef"]["property"] == r"""it\'s \"\$\(touch run\)\" \#a.b\\\*ü"""
 
 
-def test_edit_compare_and_go_back(console, node, sm, user, name):
-    old, token, maker = new_value(), new_value(), user(document("secretsmanager:*", Resource="*"))
+def test_value_is_edited_compared_and_rolled_back(console, node, sm, user, name):
+    old, token, creator = new_value(), new_value(), user(document("secretsmanager:*", Resource="*"))
     text = json.dumps({"password": old, "token": token})
-    first = as_somebody(node, maker).create_secret(Name=name, SecretString=text)["VersionId"]
+    first = as_somebody(node, creator).create_secret(Name=name, SecretString=text)["VersionId"]
     console.load("secrets", name).sign_in().press("Edit value")
     expect(console.front.get_by_label("Value of row 2", exact=True)).to_have_css("-webkit-text-security", "disc")
     console.unfold("Generator settings")
@@ -124,7 +124,7 @@ def test_edit_compare_and_go_back(console, node, sm, user, name):
     assert len(new) == 32 and not new.isalnum() and value_of(sm, name) == text.replace(old, new)
 
     console.follow("Versions")
-    expect(console.front.locator(".maker")).to_have_text(["root", maker["UserName"]])
+    expect(console.front.locator(".maker")).to_have_text(["root", creator["UserName"]])
     console.press(f"Compare {first}")
     expect(console.front.locator("td:nth-child(-n + 2)")).to_have_text(["password", "Changed", "token", "Same"])
     console.press("Reveal password")
@@ -145,7 +145,7 @@ def test_a_binary_value_differs_from_its_base64(window, sm, name):
 
 
 @LONG
-def test_editing_spoils_no_value(window, sm, name):
+def test_editing_preserves_the_untouched_parts_of_a_value(window, sm, name):
     sm.create_secret(Name=name)
     console = window().load("secrets", name).sign_in()
     console.press("Set a value", "Generate a value for row 1", "Save")
@@ -171,7 +171,7 @@ def test_editing_spoils_no_value(window, sm, name):
 
 
 @LONG
-def test_rows_that_come_and_go_keep_the_layout(window, sm, name):
+def test_adding_and_removing_rows_keeps_the_json_formatting(window, sm, name):
     sm.create_secret(Name=name, SecretString=json.dumps({"a": 1, "b": 2.0}, indent=2))
     console = window().load("secrets", name).sign_in()
     console.press("Edit value", "Remove row 1", "Add row")
@@ -183,7 +183,7 @@ def test_rows_that_come_and_go_keep_the_layout(window, sm, name):
 
 
 @LONG
-def test_a_slip_in_a_row_changes_no_type_and_enter_adds_no_line(window, sm, name):
+def test_typo_in_a_row_keeps_its_type_and_enter_saves(window, sm, name):
     sm.create_secret(Name=name, SecretString='{"hosts": ["a"], "password": "old"}')
     console = window().load("secrets", name).sign_in()
     console.press("Edit value")
@@ -198,9 +198,9 @@ def test_a_slip_in_a_row_changes_no_type_and_enter_adds_no_line(window, sm, name
 
 
 @LONG
-def test_json_that_an_edit_breaks_is_saved_only_after_a_warning(window, sm, name):
+def test_edit_that_breaks_json_is_saved_only_after_a_warning(window, sm, name):
     name = sm.create_secret(Name=f"{name}/db", SecretString='{"a": 1}')["Name"]
-    # The address as somebody types it.
+    # Use the URL as a person would type it, with the slash in the name unescaped.
     console = window().load("secrets", *name.split("/")).sign_in()
     console.press("Edit value", "Plain text")
     console.enter("Value", '{"a": 2,}')
@@ -212,7 +212,7 @@ def test_json_that_an_edit_breaks_is_saved_only_after_a_warning(window, sm, name
 
 
 @LONG
-def test_another_text_is_saved_after_a_lost_answer(window, sm, name):
+def test_different_value_can_be_saved_after_a_lost_response(window, sm, name):
     def lose_answer(route):
         if "PutSecretValue" not in route.request.headers.get("x-amz-target", ""):
             route.fallback()
@@ -235,7 +235,7 @@ def test_another_text_is_saved_after_a_lost_answer(window, sm, name):
 
 
 @LONG
-def test_a_description_that_nobody_edits_stays(window, sm, name):
+def test_unedited_description_is_preserved(window, sm, name):
     sm.create_secret(Name=name, Description="two\r\nlines")
     console = window().load("secrets", name).sign_in()
     console.press("Edit details", "Save")
@@ -245,7 +245,7 @@ def test_a_description_that_nobody_edits_stays(window, sm, name):
 
 @LONG
 @pytest.mark.parametrize("rights", ["secretsmanager:*", "secretsmanager:*SecretValue"])
-def test_an_edit_does_not_undo_a_newer_value(window, sm, user, name, rights):
+def test_edit_does_not_overwrite_a_newer_value(window, sm, user, name, rights):
     sm.create_secret(Name=name, SecretString="first")
     console = window().load("secrets", name).sign_in(user(document(rights, Resource="*")))
     console.press("Edit value")
@@ -256,7 +256,7 @@ def test_an_edit_does_not_undo_a_newer_value(window, sm, user, name, rights):
 
 
 @LONG
-def test_details_tags_deletion_and_restoring(console, sm, name):
+def test_details_and_tags_are_edited_and_deletion_is_undone(console, sm, name):
     sm.create_secret(Name=name, SecretString=new_value(), Tags=[{"Key": "old", "Value": "1"}])
     console.load("secrets", name).sign_in().press("Edit details")
     console.enter("Description", "Für später")
@@ -322,7 +322,7 @@ def test_a_replica_in_another_account_is_shown(window, node):
 
 
 @LONG
-def test_looks(window, sm, regions):
+def test_accessibility_and_layout(window, sm, regions):
     name, tags = "prod/billing/database", [{"Key": "team", "Value": "billing"}, {"Key": "conclave:expires", "Value": "2040-01-01"}]
     first = sm.create_secret(Name=name, Description="The login of the billing service", SecretString=json.dumps(LOGIN), Tags=tags)["VersionId"]
     sm.put_secret_value(SecretId=name, SecretString=json.dumps({**LOGIN, "password": "another example", "ssl": True}))

@@ -1,4 +1,4 @@
-"""What a node does for the console, without a browser."""
+"""The node's side of the console (static files and session APIs), tested without a browser."""
 import re
 import time
 from datetime import datetime
@@ -19,14 +19,14 @@ def get(node, path):
 
 
 def console_session(node, key):
-    """The texts of the answer, by the names of their elements."""
+    """Calls GetConsoleSession, and returns the text of each XML element in the response, by element name."""
     by = with_options(node.signer, service="sts", access_key_id=key["AccessKeyId"], secret_access_key=key["SecretAccessKey"])
     token = [("X-Amz-Security-Token", key["SessionToken"])] if "SessionToken" in key else []
     answer = node.call(None, b"Action=GetConsoleSession&Version=2011-06-15", by=by, content_type="application/x-www-form-urlencoded", signed=token)
     return dict(re.findall(r"<(\w+)>([^<]+)</", answer.body.decode()))
 
 
-def test_every_file_is_served_as_it_is_under_a_strict_policy(node):
+def test_every_file_is_served_unchanged_with_a_strict_csp(node):
     files = [file for file in PAGES.rglob("*") if file.is_file()]
     assert files
     for file in files:
@@ -43,7 +43,7 @@ def test_nothing_else_is_served(node):
     assert get(node, "/consoles").body == get(node, "/other").body
 
 
-def test_a_session_lasts_an_hour_with_the_rights_of_its_key_and_ends_with_it(node, iam, user):
+def test_session_lasts_an_hour_has_its_keys_permissions_and_ends_with_the_key(node, iam, user):
     key = user(document("iam:GetUser", Resource="*"))
     session = console_session(node, key)
     assert datetime.strptime(session["Expiration"], "%Y-%m-%dT%H:%M:%S%z").timestamp() == pytest.approx(time.time() + 3600, abs=60)
@@ -59,7 +59,7 @@ def test_a_session_lasts_an_hour_with_the_rights_of_its_key_and_ends_with_it(nod
         client.get_user()
 
 
-def about_itself(node, session, operation):
+def session_call(node, session, operation):
     by = with_options(node.signer, service="conclave", access_key_id=session["AccessKeyId"], secret_access_key=session["SecretAccessKey"])
     token = [("X-Amz-Security-Token", session["SessionToken"])] if "SessionToken" in session else []
     return node.call(None, {}, by=by, signed=[("X-Amz-Target", f"Conclave.{operation}"), *token]).json
@@ -68,31 +68,31 @@ def about_itself(node, session, operation):
 def test_signing_out_revokes_all_credentials_of_one_session_on_every_node(cluster, node, user):
     key = user(document("iam:GetUser", Resource="*"))
     first, other = console_session(node, key), console_session(node, key)
-    renewed = about_itself(node, first, "RenewConsoleSession")
+    renewed = session_call(node, first, "RenewConsoleSession")
     assert (renewed["AccessKeyId"], renewed["ExpiresIn"]) == (first["AccessKeyId"], 3600) and renewed["SessionToken"] != first["SessionToken"]
     clients = [as_somebody(each, session, "iam") for each in cluster.nodes for session in (first, renewed)]
     assert {client.get_user()["User"]["Arn"] for client in clients} == {first["Arn"]}
 
-    assert about_itself(node, renewed, "EndConsoleSession") == {}
+    assert session_call(node, renewed, "EndConsoleSession") == {}
     for client in clients:
         with pytest.raises(ClientError, match="InvalidClientTokenId"):
             client.get_user()
     with pytest.raises(ClientError, match="InvalidClientTokenId"):
         as_somebody(node, first, "sts").get_caller_identity()
-    assert about_itself(node, first, "RenewConsoleSession")["__type"] == "UnrecognizedClientException"
+    assert session_call(node, first, "RenewConsoleSession")["__type"] == "UnrecognizedClientException"
     assert as_somebody(node, other, "iam").get_user()["User"]["Arn"] == first["Arn"]
     for operation in ("RenewConsoleSession", "EndConsoleSession"):
         for caller in (key, as_somebody(node, key, "sts").get_session_token()["Credentials"]):
-            assert about_itself(node, caller, operation)["__type"] == "AccessDeniedException"
+            assert session_call(node, caller, operation)["__type"] == "AccessDeniedException"
 
 
-def test_a_key_without_rights_cannot_fill_the_state_with_revocations(node, user):
+def test_unprivileged_key_cannot_fill_the_state_with_revocations(node, user):
     key = user(document("iam:GetUser", Resource="*"))
-    answers = [about_itself(node, console_session(node, key), "EndConsoleSession").get("__type") for _ in range(101)]
+    answers = [session_call(node, console_session(node, key), "EndConsoleSession").get("__type") for _ in range(101)]
     assert answers == [None] * 100 + ["LimitExceededException"]
 
 
-def test_other_sessions_stay_out_of_iam_whatever_their_name(node):
+def test_other_sessions_cannot_call_iam_even_if_named_console(node):
     sts = node.client(service="sts")
     for made in (sts.get_session_token(), sts.get_federation_token(Name="console", Policy=document("*", Resource="*"))):
         assert console_session(node, made["Credentials"])["Code"] == "AccessDenied"
@@ -107,7 +107,7 @@ def test_every_node_describes_the_cluster(cluster):
 
 
 @pytest.mark.parametrize("order", ["asc", "desc"])
-def test_a_search_by_name_in_the_order_of_names_misses_nothing(sm, name, order):
+def test_name_filter_sorted_by_name_misses_nothing(sm, name, order):
     long = "b" * 460
     names = [name + end for end in ("a", "b", "b/1", long + "1", "c")]
     for each in names:

@@ -1,4 +1,4 @@
-"""Signing in and out, what the browser keeps, and people who may do little."""
+"""Signing in and out, what the browser stores, and users with few permissions."""
 import json
 
 from playwright.sync_api import expect
@@ -24,11 +24,11 @@ def test_a_wrong_key_is_explained_and_a_pasted_one_works(console, node):
     console.sees("Access key ID")
 
 
-def test_the_browser_keeps_no_secret_and_time_hides_all(window, node, sm, name):
+def test_browser_stores_no_secret_and_values_and_sessions_time_out(window, node, sm, name):
     value, console, requests = new_value(), window(), []
     sm.create_secret(Name=name, SecretString=value)
     console.page.on("request", lambda request: requests.append(request))
-    # A wrong clock does not keep anybody from signing.
+    # Request signing must work even if the browser's clock is wrong.
     console.page.clock.install(time=1_000_000_000)
     console.load("secrets", name).sign_in()
     assert not any("GetSecretValue" in str(request.headers) for request in requests)
@@ -64,7 +64,7 @@ def test_the_browser_keeps_no_secret_and_time_hides_all(window, node, sm, name):
 
 
 @LONG
-def test_tabs_share_the_session_of_a_key_until_nobody_uses_it(window, cluster, sm, name):
+def test_tabs_share_a_session_until_the_idle_timeout(window, cluster, sm, name):
     value, console = new_value(), window()
     sm.create_secret(Name=name, SecretString=value)
     console.context.clock.install()
@@ -99,7 +99,7 @@ def test_tabs_share_the_session_of_a_key_until_nobody_uses_it(window, cluster, s
 
 
 @LONG
-def test_a_session_that_lapsed_while_no_tab_was_open_is_deleted_and_revoked(window):
+def test_session_that_expired_with_no_tab_open_is_deleted_and_revoked(window):
     console = window()
     console.context.clock.install()
     console.load().sign_in().page.goto("about:blank")
@@ -123,7 +123,7 @@ def test_a_session_whose_record_vanishes_is_revoked(window, sm, name):
 
 
 @LONG
-def test_signing_out_sends_the_revocation_first_and_does_not_call_an_expired_session_revoked(window):
+def test_sign_out_revokes_first_and_does_not_report_an_expired_session_as_revoked(window):
     console = window().load("secrets").sign_in()
     console.sees("Store a new secret")
     expired = {"__type": "ExpiredTokenException", "message": "The security token included in the request is expired"}
@@ -144,7 +144,7 @@ def test_without_storage_a_session_lasts_as_long_as_its_page(window):
 
 
 @LONG
-def test_who_may_not_list_sees_what_they_may_describe(window, sm, user, name):
+def test_user_without_list_permission_sees_describable_secrets(window, sm, user, name):
     key = user(document("secretsmanager:DescribeSecret", Resource=sm.create_secret(Name=name, SecretString="x")["ARN"]))
     console = window().load("secrets").sign_in(key)
     console.lists([name])
@@ -152,7 +152,7 @@ def test_who_may_not_list_sees_what_they_may_describe(window, sm, user, name):
 
 
 @LONG
-def test_who_may_read_one_secret_can_and_is_told_the_rest(window, sm, iam, user, name):
+def test_user_with_one_secret_can_read_it_and_sees_missing_permissions(window, sm, iam, user, name):
     value = new_value()
     key = user(document("secretsmanager:GetSecretValue", Resource=sm.create_secret(Name=name, SecretString=value)["ARN"]))
     console = window().load("secrets").sign_in(key)
@@ -172,7 +172,7 @@ def test_who_may_read_one_secret_can_and_is_told_the_rest(window, sm, iam, user,
 
 
 @LONG
-def test_who_has_one_of_two_rights_is_told_the_other(window, node, sm, user, name):
+def test_second_required_permission_is_named(window, node, sm, user, name):
     sm.create_secret(Name=name, SecretString=new_value(), KmsKeyId=make_key(node))
     key = user(document(["secretsmanager:*", "iam:ListUserPolicies"], Resource="*"))
     console = window().load("secrets", name).sign_in(key)
@@ -183,28 +183,28 @@ def test_who_has_one_of_two_rights_is_told_the_other(window, node, sm, user, nam
     expect(console.row("work")).to_contain_text("Inline")
 
 
-def test_markup_stays_text(window, sm):
-    """The API refuses markup in a name, so it gets there by an altered answer."""
+def test_markup_is_escaped(window, sm):
+    """The API rejects markup in a name, so the test injects it through a mocked response."""
     name, console = "javascript/onerror=alert@1/../+", window()
     made = sm.create_secret(Name=name, Description=HOSTILE, SecretString=json.dumps({HOSTILE: HOSTILE, "__proto__": "kept"}))
     sm.tag_resource(SecretId=name, Tags=[{"Key": HOSTILE, "Value": HOSTILE}])
     sm.update_secret_version_stage(SecretId=name, VersionStage=HOSTILE, MoveToVersionId=made["VersionId"])
 
-    def is_text():
+    def assert_escaped():
         console.sees(HOSTILE)
         assert console.page.locator("#planted").count() == 0
 
     console.load("secrets").sign_in().enter("Search", "javascript")
     console.lists([name])
-    is_text()
+    assert_escaped()
     console.follow(name)
     console.press("Retrieve value", f"Reveal {HOSTILE}", "Reveal __proto__")
     expect(console.front.locator("td code")).to_have_text([HOSTILE, "kept"])
     console.follow("Versions")
-    # The last call of this page, which must not get the altered answer.
+    # Wait for this page's last call, so that it does not receive the mocked response.
     expect(console.row(HOSTILE)).to_contain_text("root")
     described = {**console.node.call("DescribeSecret", {"SecretId": name}).json, "Name": HOSTILE}
     console.page.route(f"{console.node.endpoint}/", lambda route: route.fulfill(json=described), times=1)
     console.go("secrets", HOSTILE, "tags")
     expect(console.front.locator("h1, td[data-label]")).to_have_text([HOSTILE] * 3)
-    is_text()
+    assert_escaped()

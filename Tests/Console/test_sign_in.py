@@ -1,4 +1,5 @@
-"""People sign in with their company's account: Chromium, a provider that others wrote, and three nodes behind one address."""
+"""Single sign-on to the console, with Chromium, a third-party OIDC provider, and three nodes behind one load balancer.
+"""
 from types import SimpleNamespace
 
 import pytest
@@ -39,7 +40,7 @@ def administer(node, *arguments):
 
 @pytest.fixture
 def person(public, provider, node, sm, iam, name):
-    """Somebody whose group is also the name of their role, and a secret of theirs."""
+    """A person whose group has the same name as their role, and a secret that they may read."""
     sub, role, value = new_name("sub-")[:20], new_name("role-")[:20], new_value()
     provider.add_person(sub, email=f"{sub}@example.org", email_verified=True, groups=[role])
     administer(node, "grant", "--group", role, "--role", role)
@@ -61,13 +62,13 @@ def sign_in(console, person):
     return console
 
 
-def reads(console, person):
+def assert_can_read(console, person):
     console.press("Retrieve value")
     console.sees(person.value)
     console.press("Hide")
 
 
-def test_a_session_from_a_link_to_signing_out(window, public, cluster, node, person, revive):
+def test_session_survives_reloads_and_node_failures_until_sign_out(window, public, cluster, node, person, revive):
     console, answers = window(node), []
     console.context.clock.install()
     console.context.on("response", lambda answer: answers.append(answer.status) if answer.url.endswith("/v1/token") else None)
@@ -81,17 +82,17 @@ def test_a_session_from_a_link_to_signing_out(window, public, cluster, node, per
     console.press("Continue")
     console.sees(f"{person.email} as {person.role}")
     assert console.page.url == f"{public.endpoint}/console#/secrets/{person.secret}"
-    reads(console, person)
+    assert_can_read(console, person)
     revive()
 
     console.page.reload()
-    reads(console, person)
+    assert_can_read(console, person)
     tab = console.new_tab(public).load("secrets", person.secret)
-    reads(tab, person)
+    assert_can_read(tab, person)
     before = console.stored()
     assert set(before["keys"]) == {"HMAC", "ECDSA"} and not before["extractable"]
     assert console.page.evaluate("() => [localStorage.length, sessionStorage.length, document.cookie]") == [0, 0, ""]
-    # Somebody who has the stored texts, but not the keys.
+    # The stored refresh token is useless without the browser's non-extractable key.
     with pytest.raises(Refused, match="another key"):
         Login(node).post("/v1/token", {"clientId": CONSOLE, "grantType": "refresh_token", "refreshToken": before["record"]["refreshToken"]})
 
@@ -99,7 +100,7 @@ def test_a_session_from_a_link_to_signing_out(window, public, cluster, node, per
     cluster.leader()
     console.context.clock.fast_forward("16:00")
     for each in (console, tab):
-        reads(each, person)
+        assert_can_read(each, person)
     assert console.stored()["record"]["credentials"]["id"] != before["record"]["credentials"]["id"]
     assert answers == [200, 200]
     revive()
@@ -114,7 +115,7 @@ def test_a_session_from_a_link_to_signing_out(window, public, cluster, node, per
 
 
 @LONG
-def test_an_ended_session_keeps_what_was_typed_and_a_revoked_grant_is_explained(window, public, node, sm, person):
+def test_ended_session_keeps_input_and_a_revoked_grant_is_explained(window, public, node, sm, person):
     console, value = window(public), new_value()
     console.context.clock.install()
     sign_in(console.load("secrets", person.secret), person).press("Edit value")
@@ -145,12 +146,12 @@ def test_an_ended_session_keeps_what_was_typed_and_a_revoked_grant_is_explained(
 
 
 @LONG
-def test_without_a_majority_a_session_goes_on_and_a_failed_revocation_is_shown(window, public, cluster, node, person, revive):
+def test_session_continues_without_a_majority_and_failed_revocation_is_shown(window, public, cluster, node, person, revive):
     console = sign_in(window(public).load("secrets", person.secret), person)
     for other in cluster.nodes[1:]:
         other.kill()
     console.page.reload()
-    reads(console, person)
+    assert_can_read(console, person)
     console.press("Sign out")
     console.sees("The cluster has not revoked the session")
     assert console.stored() is None
@@ -158,7 +159,7 @@ def test_without_a_majority_a_session_goes_on_and_a_failed_revocation_is_shown(w
 
     other = window(public.serving).load("secrets", person.secret)
     other.unfold("Use an access key")
-    reads(other.sign_in(), person)
+    assert_can_read(other.sign_in(), person)
 
     revive()
     assert person.email in administer(node, "sessions")
@@ -168,8 +169,8 @@ def test_without_a_majority_a_session_goes_on_and_a_failed_revocation_is_shown(w
 
 
 @LONG
-def test_a_name_with_markup_a_cancelled_sign_in_and_a_foreign_code(window, public, provider, person):
-    # An address with a space would not name the person.
+def test_markup_in_names_cancelling_and_foreign_codes_are_handled(window, public, provider, person):
+    # The markup in the email address has no space, because such an address would not be used as the person's name.
     provider.add_person(person.sub, email="</dd><b/id='planted'>@example.org", email_verified=True, name=HOSTILE, groups=[person.role, HOSTILE])
     console = window(public).load("keys")
     check(console, "sign-in-company")
@@ -195,7 +196,7 @@ def test_a_name_with_markup_a_cancelled_sign_in_and_a_foreign_code(window, publi
 
 
 @LONG
-def test_the_later_of_two_sign_ins_counts_in_all_tabs(window, public, node, person):
+def test_later_sign_in_wins_in_all_tabs(window, public, node, person):
     console = window(public).load()
     console.press(person.button)
     authenticate(console, person)
@@ -209,8 +210,8 @@ def test_the_later_of_two_sign_ins_counts_in_all_tabs(window, public, node, pers
 
 @LONG
 @pytest.mark.parametrize("way", [(), ("--remote",)], ids=["same-device", "remote"])
-def test_a_command_line_signs_in_through_the_browser(window, node, provider, person, tmp_path, way):
-    """Only a real browser applies the page's content policy to the redirect that leads to the command's port."""
+def test_cli_signs_in_through_the_browser(window, node, provider, person, tmp_path, way):
+    """Only a real browser applies the page's Content Security Policy to the redirect to the CLI's local port."""
     console, laptop, code = window(), Laptop(tmp_path, node, Browser(node, provider)), ""
     laptop.add_profile()
     with laptop.start("login", "--profile", "conclave", *way) as process:
@@ -229,7 +230,7 @@ def test_a_command_line_signs_in_through_the_browser(window, node, provider, per
 
 
 @LONG
-def test_a_browser_that_stores_nothing(window, public, person):
+def test_browser_without_storage_is_handled(window, public, person):
     console = window(public)
     console.context.add_init_script(NO_DATABASE)
     sign_in(console.load(), person).sees("only until you reload")

@@ -1,4 +1,4 @@
-"""What ./Deploy/build makes of the executable at hand, and machines with nothing but Debian."""
+"""Fixtures: the artifacts that ./Deploy/build packages from the executable under test, and minimal Debian machines."""
 from __future__ import annotations
 
 import itertools
@@ -8,7 +8,7 @@ from typing import Callable
 
 import pytest
 
-from machine import Failure, Machine, bootstrap, can_run, run
+from machine import Failure, Machine, bootstrap, missing_requirement, run
 from support.node import REPOSITORY, executable
 
 BUILD = REPOSITORY / "Deploy" / "build"
@@ -28,7 +28,7 @@ def package(files: Path) -> Path:
 
 
 def make_root(root: Path, release: str | None = None) -> Path:
-    if reason := can_run():
+    if reason := missing_requirement():
         pytest.skip(f"no machine can be made here: {reason}")
     try:
         bootstrap(root, release)
@@ -39,7 +39,7 @@ def make_root(root: Path, release: str | None = None) -> Path:
 
 @pytest.fixture(scope="session")
 def debian(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The root file system that machines begin with."""
+    """The root file system that each machine starts as a copy of."""
     return make_root(tmp_path_factory.mktemp("debian") / "root")
 
 

@@ -1,4 +1,5 @@
-"""A machine with Debian on it and nothing else: a root file system of its own, systemd, and a loopback network that no other process is in."""
+"""A minimal Debian machine in systemd-nspawn, with its own root file system, systemd, and an isolated loopback network.
+"""
 from __future__ import annotations
 
 import ctypes
@@ -30,21 +31,21 @@ def run(*command: object, check: bool = True, typed: str = "", **options: object
     return done
 
 
-def enter(network: IO[str]) -> None:
+def enter_network_namespace(network: IO[str]) -> None:
     if ctypes.CDLL(None, use_errno=True).setns(network.fileno(), CLONE_NEWNET) != 0:
         raise OSError(ctypes.get_errno(), "setns")
 
 
 def bootstrap(root: Path, release: str | None = None) -> None:
-    """A minimal Debian with systemd, from the mirror that this machine's apt uses. Without `release`, that of this machine."""
+    """Installs a minimal Debian with systemd from the host's apt mirror. `release` defaults to the host's release."""
     targets = run("apt-get", "indextargets", "--format", "$(REPO_URI) $(CODENAME)", "Created-By: Packages").stdout.split()
     mirror, own_release = targets[:2]
     run("debootstrap", "--variant=minbase", "--include=sudo,systemd,systemd-sysv", release or own_release, root, mirror)
-    # As Debian's installer does; sudo looks its own machine up.
+    # Set the host name as Debian's installer does, because sudo resolves it.
     (root / "etc/hostname").write_text("machine\n")
     (root / "etc/hosts").write_text("127.0.0.1 localhost\n127.0.1.1 machine\n")
-    reached_by = [line for line in run("apt-config", "dump").stdout.splitlines() if line.startswith(("Acquire::http", "Acquire::Check-"))]
-    (root / "etc/apt/apt.conf.d/00mirror").write_text("\n".join(reached_by) + "\n")
+    apt_settings = [line for line in run("apt-config", "dump").stdout.splitlines() if line.startswith(("Acquire::http", "Acquire::Check-"))]
+    (root / "etc/apt/apt.conf.d/00mirror").write_text("\n".join(apt_settings) + "\n")
 
 
 class Machine:
@@ -54,14 +55,15 @@ class Machine:
         self._init: int | None = None
 
     def install(self, package: Path) -> str:
-        """With the packages that it needs, from the mirror where the machine does not run yet."""
+        """Installs a package. Its dependencies come from the mirror, which is reachable only before the machine boots.
+        """
         shutil.copy(package, self.root / "root")
         done = self.run("apt-get", "install", "--yes", "--no-install-recommends", "--allow-downgrades", f"/root/{package.name}")
         (self.root / "root" / package.name).unlink()
         return done.stdout
 
     def boot(self, beside: Machine | None = None) -> None:
-        """On a network of its own, or on that of a machine that runs."""
+        """Boots on a private network, or on the network of the running machine `beside`."""
         log = self.root.with_suffix(".log")
         network = f"--network-namespace-path=/proc/{beside._init}/ns/net" if beside else "--private-network"
         with log.open("wb") as output:
@@ -79,19 +81,21 @@ class Machine:
         wait_for(is_up, BOOT_SECONDS, "the machine to boot", every=0.2)
 
     def run(self, *command: object, check: bool = True, typed: str = "") -> subprocess.CompletedProcess:
-        """As root on the machine, or only in its file system where it does not run."""
+        """Runs a command as root on the machine, or in a chroot if the machine is not booted."""
         inside = ["chroot", self.root] if self._init is None else ["nsenter", f"--target={self._init}", "--all", "--wdns=/"]
         return run(*inside, *command, check=check, typed=typed, env=ENVIRONMENT)
 
     @contextmanager
     def network(self) -> Iterator[None]:
-        """Meanwhile this thread, and what it starts, connects to the machine's own loopback addresses."""
+        """Moves this thread, and the processes that it starts, into the machine's network namespace for the `with`
+        block.
+        """
         with open("/proc/thread-self/ns/net") as here, open(f"/proc/{self._init}/ns/net") as there:
-            enter(there)
+            enter_network_namespace(there)
             try:
                 yield
             finally:
-                enter(here)
+                enter_network_namespace(here)
 
     def files(self) -> set[str]:
         return {str(path.relative_to(self.root)) for path in self.root.rglob("*")}
@@ -99,7 +103,7 @@ class Machine:
     def end(self) -> None:
         if self._container is None:
             return
-        # nspawn hands it on to the machine, which shuts down.
+        # nspawn forwards SIGTERM to the machine, which then shuts down.
         self._container.send_signal(signal.SIGTERM)
         try:
             self._container.wait(30)
@@ -109,8 +113,8 @@ class Machine:
         self._container = self._init = None
 
 
-def can_run() -> str | None:
-    """Why there can be no such machine here, if so."""
+def missing_requirement() -> str | None:
+    """Returns the reason why this host cannot run a machine, or None if it can."""
     if os.geteuid() != 0:
         return "only root can make a root file system"
     missing = [program for program in ("debootstrap", "systemd-nspawn") if shutil.which(program) is None]

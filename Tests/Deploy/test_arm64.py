@@ -1,4 +1,4 @@
-"""The one file with code for arm64 alone, compiled for plain ARMv8.0 and run in an emulator."""
+"""Tests the only file with arm64-specific code, compiled for baseline ARMv8.0 and run in an emulator."""
 from __future__ import annotations
 
 import random
@@ -11,7 +11,8 @@ from machine import run
 from support.node import REPOSITORY
 
 SOURCE = REPOSITORY / "Sources/Base/CChecksum"
-# Prints the register for every alignment and length. Every processor of the emulator has the extension, so WITHOUT_CRC hides it.
+# Prints the CRC register for every alignment and length. Every emulated CPU has the CRC extension, so WITHOUT_CRC hides
+# it.
 PROGRAM = r"""
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,7 +35,7 @@ int main(int count, char **arguments) {
 
 
 def registers(content: bytes) -> list[int]:
-    """Before the first byte and after each, by the definition in RFC 3720."""
+    """Returns the CRC-32C register before the first byte and after each byte, as RFC 3720 defines it."""
     found = [0xFFFFFFFF]
     for byte in content:
         state = found[-1] ^ byte
@@ -45,7 +46,7 @@ def registers(content: bytes) -> list[int]:
 
 
 @pytest.mark.skipif(not shutil.which("qemu-aarch64"), reason="not installed: qemu-user")
-def test_the_checksum_uses_the_instructions_where_the_processor_has_them(tmp_path: Path) -> None:
+def test_checksum_uses_crc_instructions_only_if_the_cpu_has_them(tmp_path: Path) -> None:
     assert registers(b"123456789")[-1] ^ 0xFFFFFFFF == 0xE3069283
     program, content = tmp_path / "program", random.Random(1).randbytes(1000)
     (tmp_path / "content").write_bytes(content)

@@ -1,4 +1,4 @@
-"""What ./Deploy/build makes besides the package."""
+"""The artifacts of ./Deploy/build other than the Debian package."""
 from __future__ import annotations
 
 import gzip
@@ -16,14 +16,14 @@ from machine import run
 from support.node import REPOSITORY, executable
 
 
-def test_one_executable_is_packed_into_equal_files_wherever_and_by_whomever(files: Path, tmp_path: Path) -> None:
+def test_packaging_is_reproducible(files: Path, tmp_path: Path) -> None:
     environment = ["env", f"CONCLAVE_BINARY={executable()}", "TZ=Asia/Tokyo", "LC_ALL=C.UTF-8", f"HOME={tmp_path}", f"TMPDIR={tmp_path}"]
     run(*environment, "bash", "-c", 'umask 077; exec "$@"', "bash", BUILD, tmp_path / "dist", cwd=tmp_path)
     assert (tmp_path / "dist" / "SHA256SUMS").read_text() == (files / "SHA256SUMS").read_text()
     run("sha256sum", "--check", "SHA256SUMS", cwd=files)
 
 
-def test_the_program_does_not_tell_where_it_was_made(files: Path) -> None:
+def test_executable_contains_no_build_paths(files: Path) -> None:
     if Path(executable()).parent.name == "debug":
         pytest.skip("a debug build names its sources")
     (archive,) = files.glob("*.tar.gz")
@@ -34,7 +34,7 @@ def test_the_program_does_not_tell_where_it_was_made(files: Path) -> None:
 
 
 def unpack_image(files: Path, name: str, tmp_path: Path, root: Path) -> dict:
-    """Checks its digests, puts its files into `root`, and returns how it is run."""
+    """Verifies the image's digests, extracts its files into `root`, and returns its runtime configuration."""
     (image,) = files.glob(f"{name}-[0-9]*-image-*.tar")
     with tarfile.open(image) as archive:
         archive.extractall(tmp_path / "layout")
@@ -57,7 +57,10 @@ def unpack_image(files: Path, name: str, tmp_path: Path, root: Path) -> dict:
 
 
 def run_in_image(root: Path, config: dict, *arguments: str, check: bool = True, **variables: str) -> str:
-    """As the image's user, and with /proc as in any container: without that, Swift's runtime finds no arguments and the program prints its help."""
+    """Runs the entrypoint as the image's user, with /proc mounted as in any container.
+
+    Without /proc, Swift's runtime finds no arguments and the program prints its help.
+    """
     (root / "proc").mkdir(exist_ok=True)
     user, group = config["User"].split(":")
     enter = ["/usr/bin/unshare", f"--root={root}", "--mount-proc", f"--setuid={user}", f"--setgid={group}"]
@@ -66,7 +69,7 @@ def run_in_image(root: Path, config: dict, *arguments: str, check: bool = True, 
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can enter the image's file system")
-def test_the_image_is_whole_and_runs_as_its_own_user(files: Path, tmp_path: Path) -> None:
+def test_image_is_complete_and_runs_as_its_own_user(files: Path, tmp_path: Path) -> None:
     root = tmp_path / "root"
     config = unpack_image(files, "conclave", tmp_path, root)
     run_in_image(root, config, "operator", "init", "--region", "us-east-1")
@@ -75,7 +78,7 @@ def test_the_image_is_whole_and_runs_as_its_own_user(files: Path, tmp_path: Path
 
 
 @pytest.mark.skipif("VERSION_CODENAME=bookworm" not in Path("/etc/os-release").read_text(), reason="the manual describes a build on Debian 12")
-def test_the_manual_names_the_libraries_that_the_programs_need() -> None:
+def test_manual_lists_the_required_library_versions() -> None:
     headers = run("objdump", "--private-headers", executable(), Path(executable()).with_name("conclave-database")).stdout
 
     def newest(library: str) -> str:

@@ -1,4 +1,6 @@
-"""Debian 13, which has all files of its packages under /usr and other names for some libraries (libssl3t64)."""
+"""Building and installing on Debian 13, where packages put all files under /usr and some libraries have other names
+(libssl3t64).
+"""
 from __future__ import annotations
 
 import re
@@ -29,7 +31,9 @@ def debian(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def builder(debian: Path) -> Machine:
-    """With a checkout and the executables at hand. Nothing is compiled, so all that is needed of Swift is its version."""
+    """A machine with a checkout and the executables under test. Nothing is compiled, so a stub that prints Swift's
+    version is enough.
+    """
     root = debian.with_name("builder")
     run("cp", "--archive", "--reflink=auto", debian, root)
     (root / "checkout").mkdir()
@@ -46,7 +50,7 @@ def builder(debian: Path) -> Machine:
 
 @pytest.fixture(scope="module")
 def files_of_13(builder: Machine) -> Path:
-    """What ./Deploy/build makes there. It installs what it needs."""
+    """The artifacts of ./Deploy/build on Debian 13. The script installs its own dependencies."""
     build = "mount -t proc proc /proc; PATH=/usr/local/bin:$PATH CONCLAVE_BINARY=/opt/conclave /checkout/Deploy/build"
     run("unshare", "--mount", "chroot", builder.root, "sh", "-ec", build, env=ENVIRONMENT)
     return builder.root / "checkout/dist"
@@ -58,7 +62,7 @@ def listing(files: Path) -> list[str]:
         return sorted(path.name for path in files.iterdir()) + content.getnames()
 
 
-def test_the_build_makes_the_same_files(files_of_13: Path, files: Path) -> None:
+def test_build_produces_the_same_file_list(files_of_13: Path, files: Path) -> None:
     assert listing(files_of_13) == listing(files)
 
 
@@ -72,20 +76,20 @@ def test_the_packages_install_and_the_node_serves(made_on: str, make_machine: Ca
     wait_until_it_serves(machine)
 
 
-def test_the_image_of_the_node_runs(files_of_13: Path, tmp_path: Path) -> None:
-    test_build.test_the_image_is_whole_and_runs_as_its_own_user(files_of_13, tmp_path)
+def test_node_image_runs(files_of_13: Path, tmp_path: Path) -> None:
+    test_build.test_image_is_complete_and_runs_as_its_own_user(files_of_13, tmp_path)
     assert {"libc6", "libssl3t64"} <= {path.name for path in (tmp_path / "root/var/lib/dpkg/status.d").iterdir()}
 
 
-def test_the_image_of_the_runner_rotates(files_of_13: Path, tmp_path: Path, request: pytest.FixtureRequest) -> None:
-    test_runner.test_the_image_rotates(files_of_13, tmp_path, request)
+def test_runner_image_rotates(files_of_13: Path, tmp_path: Path, request: pytest.FixtureRequest) -> None:
+    test_runner.test_runner_image_rotates_a_password(files_of_13, tmp_path, request)
 
 
-def test_the_image_has_the_authorities_of_the_system(files_of_13: Path, tmp_path: Path) -> None:
-    test_trust.test_an_image_trusts_the_authorities_in_its_bundle(files_of_13, "conclave", tmp_path)
+def test_image_includes_the_system_cas(files_of_13: Path, tmp_path: Path) -> None:
+    test_trust.test_image_trusts_the_cas_in_its_bundle(files_of_13, "conclave", tmp_path)
 
 
-def test_the_packages_that_the_tests_install_exist(builder: Machine) -> None:
+def test_packages_needed_by_the_tests_exist(builder: Machine) -> None:
     scripts = "".join((REPOSITORY / name).read_text() for name in ("Tests/tools.sh", "Cluster/lib.sh"))
     named = re.findall(r"(?:\|\| echo |install_packages )([a-z][a-z0-9 .+-]+)$", scripts, flags=re.M)
     assert "faketime" in named

@@ -12,9 +12,9 @@ import boto3
 
 from machine import ENVIRONMENT, Machine, run
 from support import manual
-from support.contents import everything, plain
+from support.contents import all_secrets, as_json
 from support.node import ACCESS_KEY_ID, REGION, executable
-from support.release import LEFT, previous, unpack
+from support.release import FIXTURES, previous, unpack
 from support.waiting import wait_for
 
 DATA = "/var/lib/conclave"
@@ -26,36 +26,36 @@ def blocks(heading: str, page: str = "docs/run/install.md") -> list[str]:
     return manual.blocks(page, heading)
 
 
-def ask(machine: Machine, *command: str) -> str:
+def output_of(machine: Machine, *command: str) -> str:
     return machine.run(*command, check=False).stdout.strip()
 
 
 def nodes(machine: Machine) -> list[dict]:
-    """Also of a cluster that is not healthy yet."""
-    return json.loads(ask(machine, "sudo", "--user=conclave", "conclave", "cluster", "status", f"--data-dir={DATA}", "--format=json"))["nodes"]
+    """Returns the nodes that `cluster status` lists, even if the cluster is not healthy yet."""
+    return json.loads(output_of(machine, "sudo", "--user=conclave", "conclave", "cluster", "status", f"--data-dir={DATA}", "--format=json"))["nodes"]
 
 
 def wait_until_it_serves(machine: Machine) -> None:
     try:
         wait_for(lambda: (machine.root / "var/lib/conclave/address").exists(), START_SECONDS, "the node to serve")
     except AssertionError as error:
-        raise AssertionError(f"{error}\n{ask(machine, 'journalctl', '--unit=conclave', '--no-pager', '--lines=20', '--output=cat')}") from error
+        raise AssertionError(f"{error}\n{output_of(machine, 'journalctl', '--unit=conclave', '--no-pager', '--lines=20', '--output=cat')}") from error
 
 
-def test_the_manual_leads_to_a_first_secret_and_purging_asks_before_it_goes(make_machine: Callable[[], Machine], package: Path) -> None:
+def test_manual_leads_to_a_first_secret_and_purge_keeps_data_unless_confirmed(make_machine: Callable[[], Machine], package: Path) -> None:
     machine = make_machine()
     machine.install(package)
     machine.boot()
     commands, client = blocks("Debian")[:2]
     install, *others = commands.splitlines()
     assert install == "sudo apt install ./conclave_*.deb"
-    told = machine.run("sh", "-c", "\n".join(["set -e", *others])).stdout
+    output = machine.run("sh", "-c", "\n".join(["set -e", *others])).stdout
     wait_until_it_serves(machine)
 
-    def use(script: str) -> str:
-        # What a reader pastes for the dots comes from the environment, so that no failure prints it.
+    def run_client(script: str) -> str:
+        # The keys that replace the manual's "..." come from the environment, so that a failure never prints them.
         names = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")
-        pasted = {f"PASTED_{name}": re.search(f"{name.removeprefix('AWS_').lower()} +(.+)", told)[1] for name in names}
+        pasted = {f"PASTED_{name}": re.search(f"{name.removeprefix('AWS_').lower()} +(.+)", output)[1] for name in names}
         for name in names:
             script = script.replace(f"{name}=...", f"{name}=$PASTED_{name}")
         sudo = f"sudo() {{ chroot {machine.root} \"$@\"; }}"
@@ -63,22 +63,22 @@ def test_the_manual_leads_to_a_first_secret_and_purging_asks_before_it_goes(make
         with machine.network():
             return run("bash", "-ec", f"{sudo}\n{script}", cwd=machine.root.parent, env=environment).stdout
 
-    assert "something to hide" in use(client)
+    assert "something to hide" in run_client(client)
     reading = "\n".join(line for line in client.splitlines() if "create-secret" not in line)
 
-    assert float(re.search(r"([\d.]+) OK", ask(machine, "systemd-analyze", "security", "conclave"))[1]) < 1.5
+    assert float(re.search(r"([\d.]+) OK", output_of(machine, "systemd-analyze", "security", "conclave"))[1]) < 1.5
     assert machine.run("systemd-analyze", "verify", "--man=no", "conclave.service").stdout == ""
     machine.run("systemctl", "reload", "conclave")
-    process = ask(machine, "systemctl", "show", "--property=MainPID", "--value", "conclave")
-    assert ask(machine, "stat", "--format=%U", f"/proc/{process}") == "conclave"
+    process = output_of(machine, "systemctl", "show", "--property=MainPID", "--value", "conclave")
+    assert output_of(machine, "stat", "--format=%U", f"/proc/{process}") == "conclave"
 
     machine.run("apt-get", "remove", "--yes", "conclave")
-    assert ask(machine, "systemctl", "is-active", "conclave") == "inactive"
+    assert output_of(machine, "systemctl", "is-active", "conclave") == "inactive"
     assert "The data stays" in machine.run("apt-get", "purge", "--yes", "conclave").stdout
     machine.install(package)
     machine.run("systemctl", "enable", "--now", "conclave")
     wait_until_it_serves(machine)
-    assert "something to hide" in use(reading)
+    assert "something to hide" in run_client(reading)
 
     machine.run("sh", "-c", "echo conclave conclave/delete-data boolean true | debconf-set-selections")
     machine.run("apt-get", "purge", "--yes", "conclave")
@@ -92,7 +92,8 @@ def test_another_machine_joins_as_the_manual_says(make_machine: Callable[[], Mac
     first, second = make_machine(), make_machine()
 
     def prepare(machine: Machine, number: int, text: str) -> None:
-        """The two share a loopback network, each with an address of its own."""
+        """Installs and configures a machine. Both machines share one loopback network, with a different address each.
+        """
         machine.install(package)
         with (machine.root / "etc/hosts").open("a") as hosts:
             hosts.write("127.0.0.1 node-1.example.org\n127.0.0.2 node-2.example.org\n")
@@ -112,8 +113,10 @@ def test_another_machine_joins_as_the_manual_says(make_machine: Callable[[], Mac
     wait_for(lambda: [node["voter"] for node in nodes(first)] == [True, True], START_SECONDS, "the second node to get its vote")
 
 
-def of_the_previous_release(package: Path, folder: Path) -> Path:
-    """The same package with the executable of the release before this one, which needs Swift's libraries and knows no `check`."""
+def previous_release_package(package: Path, folder: Path) -> Path:
+    """Rebuilds the package with the previous release's executable, which needs Swift's libraries and has no `check`
+    command.
+    """
     old = previous()
     tree = folder / "old"
     run("dpkg-deb", "--raw-extract", package, tree)
@@ -130,8 +133,8 @@ def of_the_previous_release(package: Path, folder: Path) -> Path:
 
 def test_an_upgrade_restarts_the_node_once_and_keeps_everything(make_machine: Callable[[], Machine], package: Path, tmp_path: Path) -> None:
     machine = make_machine()
-    machine.install(of_the_previous_release(package, tmp_path))
-    told = unpack(LEFT / "0.1.0.tar.xz", tmp_path)
+    machine.install(previous_release_package(package, tmp_path))
+    recorded = unpack(FIXTURES / "0.1.0.tar.xz", tmp_path)
     shutil.copytree(tmp_path / "data", machine.root / DATA[1:], dirs_exist_ok=True)
     (machine.root / DATA[1:] / "seal.key").replace(machine.root / "etc/conclave/seal.key")
     machine.run("chown", "--recursive", "conclave:", DATA, "/etc/conclave/seal.key")
@@ -144,14 +147,14 @@ def test_an_upgrade_restarts_the_node_once_and_keeps_everything(make_machine: Ca
             "secretsmanager", endpoint_url="https://127.0.0.1:8443", verify=str(machine.root / DATA[1:] / "tls/ca.pem"), region_name=REGION,
             aws_access_key_id=ACCESS_KEY_ID, aws_secret_access_key=(tmp_path / "access-key").read_text())
         with machine.network():
-            return {name: secret for name, secret in plain(everything(client)).items() if "DeletedDate" not in secret["description"]}
+            return {name: secret for name, secret in as_json(all_secrets(client)).items() if "DeletedDate" not in secret["description"]}
 
     assert nodes(machine)[0]["version"] == "0.1.0"
     before = contents()
-    assert before and before.items() <= told["contents"].items()
+    assert before and before.items() <= recorded["contents"].items()
     machine.install(package)
     wait_until_it_serves(machine)
     assert nodes(machine)[0]["version"] == run(executable(), "--version").stdout.strip()
     assert contents() == before
-    log = ask(machine, "journalctl", "--unit=conclave", "--output=cat", "--no-pager")
+    log = output_of(machine, "journalctl", "--unit=conclave", "--output=cat", "--no-pager")
     assert log.count("Started conclave.service") == 2 and "leadership is handed over" in log

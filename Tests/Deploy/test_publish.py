@@ -1,4 +1,4 @@
-"""./Deploy/publish, with a real registry on the loopback."""
+"""./Deploy/publish against a real registry on loopback."""
 from __future__ import annotations
 
 import gzip
@@ -31,7 +31,7 @@ IMAGES = ("conclave", "conclave-runner")
 
 @pytest.fixture(scope="module")
 def environment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict]:
-    """That of a publisher, whose registry runs."""
+    """Starts a registry, and yields the environment variables for publishing to it."""
     if not shutil.which("skopeo"):
         pytest.skip("skopeo is not there; ./Tests/run --deploy installs it")
     folder, (port,) = tmp_path_factory.mktemp("registry"), free_ports(1)
@@ -59,7 +59,9 @@ def environment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict]:
 
 @pytest.fixture(scope="module")
 def dists(environment: dict, tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, Path]:
-    """What ./Deploy/build makes here, and the same with empty images that claim the other architecture."""
+    """Returns the output of ./Deploy/build for this architecture, and a stand-in for the other architecture with empty
+    images.
+    """
     own, other = (tmp_path_factory.mktemp(name) for name in ("own", "other"))
     run("env", "DPKG_DEB_COMPRESSOR_TYPE=none", f"CONCLAVE_BINARY={executable()}", f"IMAGE_REGISTRY={environment['IMAGE_REGISTRY']}", BUILD, own)
     (chart,) = own.glob("*.tgz")
@@ -87,7 +89,7 @@ def publish(environment: dict, *folders: Path) -> subprocess.CompletedProcess:
     return run(REPOSITORY / "Deploy/publish", *folders, env=environment, check=False)
 
 
-def test_a_release_has_images_for_both_architectures_and_a_chart_that_names_them(environment: dict, dists: tuple, tmp_path: Path) -> None:
+def test_release_has_images_for_both_architectures_and_a_chart_that_uses_them(environment: dict, dists: tuple, tmp_path: Path) -> None:
     done = publish(environment, tmp_path / "release", *dists)
     assert done.returncode == 0, done.stdout
     checked = {line.partition(":")[0] for line in run("sha256sum", "--check", "SHA256SUMS", cwd=tmp_path / "release").stdout.splitlines()}
@@ -104,7 +106,7 @@ def test_a_release_has_images_for_both_architectures_and_a_chart_that_names_them
     assert all(f"repository: {environment['IMAGE_REGISTRY']}/{image}" in values for image in IMAGES)
 
 
-def test_what_would_make_a_wrong_release_is_refused(environment: dict, dists: tuple, tmp_path: Path) -> None:
+def test_invalid_release_input_is_refused(environment: dict, dists: tuple, tmp_path: Path) -> None:
     own, other = dists[0], shutil.copytree(dists[1], tmp_path / "other")
 
     def refusal(**changes: str) -> str:
@@ -123,7 +125,7 @@ def test_what_would_make_a_wrong_release_is_refused(environment: dict, dists: tu
     assert "differs from that of another architecture" in refusal()
 
 
-def test_the_packaged_chart_renders_as_its_folder_does(files: Path) -> None:
+def test_packaged_chart_renders_like_its_source_folder(files: Path) -> None:
     helm, (chart,) = conda(HELM) / "bin/helm", files.glob("*.tgz")
     run(helm, "lint", "--strict", chart)
     assert run(helm, "template", "conclave", chart).stdout == run(helm, "template", "conclave", REPOSITORY / "Deploy/helm/conclave").stdout

@@ -1,4 +1,6 @@
-"""The runner as it is shipped: its sandbox works under the service's restrictions, and with no more than the image holds."""
+"""The runner as shipped: its sandbox works under the systemd service's restrictions, and with only what the image
+contains.
+"""
 from __future__ import annotations
 
 import json
@@ -18,13 +20,13 @@ from support.functions import zipped
 from support.node import REGION, Node, executable
 from support.waiting import wait_for
 from test_build import unpack_image
-from test_package import PRODUCTION, ask, blocks, wait_until_it_serves
+from test_package import PRODUCTION, blocks, output_of, wait_until_it_serves
 
 pytestmark = pytest.mark.about("runner")
 
 
-def use(database: Database, environment: dict, folder: Path) -> None:
-    """A password is rotated, and a program unpacked and started."""
+def assert_runner_works(database: Database, environment: dict, folder: Path) -> None:
+    """Checks that the runner rotates a database password, and that it unpacks and starts an uploaded program."""
     def aws(*words: str, typed: str = "") -> str:
         return run(sys.executable, "-m", "awscli", "secretsmanager", *words, env=environment, typed=typed).stdout
 
@@ -46,7 +48,7 @@ def use(database: Database, environment: dict, folder: Path) -> None:
     assert "status 42" in conclave("rotation", "check", "app", "--function=program", check=False)
 
 
-def test_a_node_needs_nothing_of_the_runners(files: Path, package: Path) -> None:
+def test_node_package_has_no_runner_dependencies(files: Path, package: Path) -> None:
     needed = run("dpkg-deb", "--field", package, "Depends", "Recommends").stdout
     assert [name for name in ("libpq", "libmariadb", "bubblewrap", "runner") if name in needed] == []
     (archive,) = files.glob("*.tar.gz")
@@ -60,9 +62,9 @@ def test_the_manual_leads_to_a_service_that_rotates(make_machine: Callable[[], M
     for one in (package, *files.glob("conclave-runner_*.deb")):
         machine.install(one)
     machine.boot()
-    assert ask(machine, "systemctl", "is-active", "conclave-runner") == "inactive"
+    assert output_of(machine, "systemctl", "is-active", "conclave-runner") == "inactive"
     _, init, start_node = blocks("Debian")[0].splitlines()
-    told = machine.run("sh", "-ec", f"{init} --format json 2>/dev/null").stdout
+    output = machine.run("sh", "-ec", f"{init} --format json 2>/dev/null").stdout
     machine.run("sh", "-ec", start_node)
     wait_until_it_serves(machine)
 
@@ -71,7 +73,7 @@ def test_the_manual_leads_to_a_service_that_rotates(make_machine: Callable[[], M
     environment = {
         "PATH": f"{Path(sys.executable).parent}:{ENVIRONMENT['PATH']}", "AWS_ENDPOINT_URL": "https://127.0.0.1:8443", "AWS_DEFAULT_REGION": REGION,
         "AWS_CA_BUNDLE": str(home / "conclave-ca.pem"),
-        **{f"AWS_{name.upper()}": json.loads(told)[name] for name in ("access_key_id", "secret_access_key")},
+        **{f"AWS_{name.upper()}": json.loads(output)[name] for name in ("access_key_id", "secret_access_key")},
     }
     make_key, _, start = blocks("4. Start a runner", PRODUCTION)
     with machine.network(), serving(PostgreSQL) as database:
@@ -80,20 +82,20 @@ def test_the_manual_leads_to_a_service_that_rotates(make_machine: Callable[[], M
         run("sh", "-ec", make_key, cwd=home, env=environment)
         machine.run("sh", "-ec", f"cd /root\n{start}")
         try:
-            use(database, environment, tmp_path)
+            assert_runner_works(database, environment, tmp_path)
         finally:
-            print(ask(machine, "journalctl", "--unit=conclave-runner", "--no-pager", "--lines=20", "--output=cat"))
+            print(output_of(machine, "journalctl", "--unit=conclave-runner", "--no-pager", "--lines=20", "--output=cat"))
 
     assert machine.run("systemd-analyze", "verify", "--man=no", "conclave-runner.service").stdout == ""
-    process = ask(machine, "systemctl", "show", "--property=MainPID", "--value", "conclave-runner")
-    assert ask(machine, "stat", "--format=%U", f"/proc/{process}") == "conclave-runner"
+    process = output_of(machine, "systemctl", "show", "--property=MainPID", "--value", "conclave-runner")
+    assert output_of(machine, "stat", "--format=%U", f"/proc/{process}") == "conclave-runner"
     machine.run("apt-get", "purge", "--yes", "conclave-runner")
     assert [name for name in machine.files() if "conclave-runner" in name] == []
-    assert ask(machine, "systemctl", "is-active", "conclave") == "active"
+    assert output_of(machine, "systemctl", "is-active", "conclave") == "active"
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can become the image's user")
-def test_the_image_rotates(files: Path, tmp_path: Path, request: pytest.FixtureRequest) -> None:
+def test_runner_image_rotates_a_password(files: Path, tmp_path: Path, request: pytest.FixtureRequest) -> None:
     node = Node(tmp_path / "node")
     request.addfinalizer(node.end)
     node.init()
@@ -109,7 +111,7 @@ def test_the_image_rotates(files: Path, tmp_path: Path, request: pytest.FixtureR
         (volume,) = config["Volumes"]
         user, group = map(int, config["User"].split(":"))
         variables = {name: environment[name] for name in ("AWS_ENDPOINT_URL", "AWS_DEFAULT_REGION", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")}
-        # Not chroot, under which the kernel makes no user namespace.
+        # Use bwrap, because the kernel does not allow creating a user namespace inside a chroot.
         container = ["bwrap", "--die-with-parent", "--ro-bind", folder, "/", "--bind", folder + volume, volume]
         container += ["--bind", "/proc", "/proc", "--dev", "/dev"]
         with subprocess.Popen(
@@ -117,6 +119,6 @@ def test_the_image_rotates(files: Path, tmp_path: Path, request: pytest.FixtureR
             env={**dict(line.split("=", 1) for line in config["Env"]), **variables}, user=user, group=group, extra_groups=[],
         ) as runner:
             try:
-                use(database, environment, tmp_path)
+                assert_runner_works(database, environment, tmp_path)
             finally:
                 runner.terminate()

@@ -1,4 +1,4 @@
-"""Seals inside the walls of the packaged service, set up as docs/run/seals.md says."""
+"""Seals under the packaged service's systemd sandbox, set up as docs/run/seals.md describes."""
 from __future__ import annotations
 
 import re
@@ -16,7 +16,7 @@ from support.waiting import wait_for
 pytestmark = pytest.mark.about("seals")
 
 MANUAL = (REPOSITORY / "docs/run/seals.md").read_text()
-# The machine has no TPM. This one answers on its own loopback network.
+# The machine has no TPM, so swtpm emulates one on the machine's loopback network.
 SWTPM = """
 mkdir -p /root/tpm /etc/systemd/system/conclave.service.d
 systemd-run swtpm socket --tpm2 --tpmstate dir=/root/tpm --server type=tcp,port=2321 --ctrl type=tcp,port=2322 --flags not-need-init,startup-clear
@@ -24,12 +24,12 @@ printf '[Service]\\nEnvironment=TPM2OPENSSL_TCTI=swtpm:host=127.0.0.1,port=2321\
 """
 
 
-def preparation(heading: str) -> str:
+def setup_commands(heading: str) -> str:
     return textwrap.dedent(re.search(r"(?:^    .*\n)+", MANUAL.split(f"\n### {heading}\n")[1], flags=re.M)[0])
 
 
 @LONG
-def test_the_service_opens_by_credential_tpm_and_shares(make_machine: Callable[[], Machine], package: Path) -> None:
+def test_service_unseals_with_a_credential_a_tpm_and_shares(make_machine: Callable[[], Machine], package: Path) -> None:
     machine = make_machine()
     machine.install(package)
     machine.run("apt-get", "install", "--yes", "--no-install-recommends", "openssl", "tpm2-openssl", "swtpm", "libtss2-tcti-swtpm0")
@@ -43,10 +43,10 @@ def test_the_service_opens_by_credential_tpm_and_shares(make_machine: Callable[[
         wait_for((machine.root / "var/lib/conclave" / until).exists, 60, f"the node's {until}")
 
     operator("init --region us-east-1 --seal-key-file /etc/conclave/seal.key")
-    restart(preparation("A credential of systemd"))
+    restart(setup_commands("A credential of systemd"))
     operator("seal add credential root")
     operator("seal remove file")
-    restart("shred --exact /etc/conclave/seal.key" + SWTPM + preparation("A TPM"))
+    restart("shred --exact /etc/conclave/seal.key" + SWTPM + setup_commands("A TPM"))
     operator("seal add tpm")
     operator("seal remove credential")
     restart()

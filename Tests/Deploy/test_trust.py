@@ -1,4 +1,4 @@
-"""Whom the shipped program trusts: the system's certificate authorities in the images."""
+"""The shipped images and package provide the system's certificate authorities, and the program trusts them."""
 from __future__ import annotations
 
 import os
@@ -22,7 +22,9 @@ BUNDLE = "etc/ssl/certs/ca-certificates.crt"
 
 @contextmanager
 def serving(authority: Authority, answer: Callable[[], tuple[int, bytes]]) -> Iterator[str]:
-    """The URL of a server on the loopback that gives this status and body to every request."""
+    """Runs an HTTPS server on loopback that responds to every request with the status and body from `answer`. Yields
+    its URL.
+    """
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
             self.rfile.read(int(self.headers.get("Content-Length", 0)))
@@ -47,7 +49,7 @@ def serving(authority: Authority, answer: Callable[[], tuple[int, bytes]]) -> It
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can enter the image's file system")
 @pytest.mark.parametrize("image", ["conclave", "conclave-runner"])
-def test_an_image_trusts_the_authorities_in_its_bundle(files: Path, image: str, tmp_path: Path) -> None:
+def test_image_trusts_the_cas_in_its_bundle(files: Path, image: str, tmp_path: Path) -> None:
     root = tmp_path / "root"
     config = unpack_image(files, image, tmp_path, root)
     public = ssl.create_default_context(cafile=root / BUNDLE).get_ca_certs()
@@ -67,5 +69,5 @@ def test_an_image_trusts_the_authorities_in_its_bundle(files: Path, image: str, 
         assert "the server was reached" in call()
 
 
-def test_the_package_brings_the_authorities_of_the_system(package: Path) -> None:
+def test_package_recommends_ca_certificates(package: Path) -> None:
     assert "ca-certificates" in run("dpkg-deb", "--field", package, "Recommends").stdout

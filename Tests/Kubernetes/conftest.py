@@ -1,4 +1,6 @@
-"""One Kubernetes for all tests, with the image and the chart that ./Deploy/build makes of the executable at hand."""
+"""Fixtures: one Kubernetes cluster for all tests, with the image and chart that ./Deploy/build packages from the
+executable under test.
+"""
 from __future__ import annotations
 
 from collections.abc import Generator, Iterator
@@ -14,16 +16,16 @@ from support.node import REPOSITORY, executable
 @pytest.fixture(scope="session")
 def cluster() -> Iterator[Kubernetes]:
     with running() as kubernetes:
-        # Each serves one claim, once.
+        # Each volume can be bound by only one claim and is never reused.
         kubernetes.add_volumes(40)
         yield kubernetes
 
 
 @pytest.fixture(scope="session")
 def chart(cluster: Kubernetes, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Its image is loaded."""
+    """Builds the chart and the image, loads the image into the cluster, and returns the chart's path."""
     dist = tmp_path_factory.mktemp("dist")
-    # Nobody installs the Debian packages, whose compression takes longest.
+    # Skip compressing the Debian packages: it is the slowest step, and these tests do not install them.
     run("env", "--unset=IMAGE_REGISTRY", "DPKG_DEB_COMPRESSOR_TYPE=none", f"CONCLAVE_BINARY={executable()}", REPOSITORY / "Deploy/build", dist)
     cluster.load_image(*dist.glob("conclave-[0-9]*-image-*.tar"))
     (file,) = dist.glob("conclave-*.tgz")
@@ -32,7 +34,10 @@ def chart(cluster: Kubernetes, tmp_path_factory: pytest.TempPathFactory) -> Path
 
 @pytest.fixture(scope="class")
 def release(cluster: Kubernetes, chart: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Release]:
-    """Not installed yet, in an empty namespace that enforces the level `restricted`. The tests of a class are the steps of one story."""
+    """A release that is not installed yet, in an empty namespace that enforces the Pod Security level `restricted`.
+
+    The tests of a class share it and run in order, as the steps of one scenario.
+    """
     made = Release(cluster, chart, tmp_path_factory.mktemp("release"))
     made.make_namespace()
     yield made

@@ -1,4 +1,4 @@
-"""Images besides those of ./Deploy/build, out of this machine's files: no registry can be reached."""
+"""Builds additional container images from this machine's files, because no registry is reachable."""
 from __future__ import annotations
 
 import hashlib
@@ -25,19 +25,22 @@ def add_bytes(archive: tarfile.TarFile, name: str, content: bytes) -> None:
 
 
 def make_image(folder: Path, name: str, files: dict[str, Path], config: dict) -> Path:
-    """An archive as `docker save` writes it. `files`: by their paths in the image; the libraries that they need are added."""
+    """Writes an image archive in the format of `docker save`.
+
+    `files` maps paths in the image to their sources. The shared libraries that they need are added automatically.
+    """
     programs = [path for source in files.values() for path in ([source] if source.is_file() else source.glob("lib-dynload/*.so"))]
     linked = subprocess.run(["ldd", *programs], capture_output=True, text=True).stdout
     libraries = {path: Path(path) for path in re.findall(r"(/\S+) \(0x", linked)}
 
-    def for_everybody(member: tarfile.TarInfo) -> tarfile.TarInfo | None:
+    def normalize(member: tarfile.TarInfo) -> tarfile.TarInfo | None:
         member.uid, member.gid, member.mode = 0, 0, 0o755
         return None if UNNEEDED.search(member.name) else member
 
     layer = io.BytesIO()
     with tarfile.open(fileobj=layer, mode="w", dereference=True) as content:
         for path, source in (files | libraries).items():
-            content.add(source, path, filter=for_everybody)
+            content.add(source, path, filter=normalize)
     described = {
         "architecture": run("dpkg", "--print-architecture").strip(), "os": "linux", "config": config,
         "rootfs": {"type": "layers", "diff_ids": [f"sha256:{hashlib.sha256(layer.getbuffer()).hexdigest()}"]},
@@ -51,13 +54,13 @@ def make_image(folder: Path, name: str, files: dict[str, Path], config: dict) ->
 
 
 def node_image(folder: Path, name: str, executable: Path) -> Path:
-    """Of another release, or under another name."""
+    """Builds a node image, for another release's executable or under another name."""
     config = {"User": "65532:65532", "Entrypoint": ["/usr/bin/conclave"], "Cmd": ["serve"], "Env": ["PATH=/usr/bin"]}
     return make_image(folder, name, {"/usr/bin/conclave": executable}, config)
 
 
 def application_image(folder: Path, name: str, executable: Path, program: str) -> Path:
-    """Python with boto3, `conclave`, and the program as /app."""
+    """Builds an image with Python, boto3, `conclave`, and `program` as /app."""
     python, standard = Path(sys.executable).resolve(), Path(sysconfig.get_path("stdlib"))
     (folder / "app").write_text(f"#!{python}\n{program}")
     modules = [Path(importlib.util.find_spec(module).origin) for module in SDK]

@@ -1,4 +1,4 @@
-"""Writes secrets and reads them back, until a file exists. Then it writes what happened into another, as JSON.
+"""Load generator: writes and reads back secrets until the file STOP exists, then writes the results to RESULT as JSON.
 
 usage: load.py STOP RESULT     with the AWS settings in the environment, AWS_MAX_ATTEMPTS included
 """
@@ -22,12 +22,12 @@ PAUSE_SECONDS = 0.05
 
 
 def work(client: Any, name: str, stop: Path) -> tuple[list[float], list[str]]:
-    """The seconds of each write with its read, and the failures."""
+    """Runs one client. Returns the duration in seconds of each write with its reads, and the failures."""
     seconds, failures = [], []
     while not stop.exists():
         value, began = uuid.uuid4().hex, time.monotonic()
         try:
-            # A secret has only so many versions, and a description has none.
+            # Update the description instead of the value, because a secret's number of versions is limited.
             client.update_secret(SecretId=name, Description=value)
             assert client.describe_secret(SecretId=name)["Description"] == value, "a confirmed write is missing"
             assert client.get_secret_value(SecretId=name)["SecretString"] == name, "a wrong value"
@@ -43,7 +43,7 @@ def main(stop: Path, result: Path) -> None:
     clients = {f"load/{uuid.uuid4().hex[:8]}/{number}": boto3.client("secretsmanager", config=config) for number in range(CLIENTS)}
     for name, client in clients.items():
         client.create_secret(Name=name, SecretString=name)
-    # The first one connects anew for each request; the others keep their connections.
+    # The first client opens a new connection for each request; the others reuse theirs.
     next(iter(clients.values())).meta.events.register("before-send", lambda request, **_: request.headers.update(Connection="close"))
     result.touch()
     with ThreadPoolExecutor(CLIENTS) as pool:

@@ -1,4 +1,4 @@
-"""The Helm release `conclave` in the namespace `conclave`, as its administrator sees it."""
+"""Administers the Helm release `conclave` in the namespace `conclave`."""
 from __future__ import annotations
 
 import base64
@@ -19,21 +19,22 @@ NODES = "--selector=app.kubernetes.io/name=conclave"
 
 
 def say(text: str) -> None:
-    """A line of the run's output, which tells what was seen."""
+    """Prints a timestamped progress line to the test output."""
     print(f"\n    {time.strftime('%T')}  {text}", end=" ", flush=True)
 
 
 class Release:
     def __init__(self, kubernetes: Kubernetes, chart: Path, folder: Path) -> None:
         self.kubernetes, self.chart, self.folder = kubernetes, chart, folder
-        # What the cluster has confirmed, by name.
+        # The secret values that the cluster has acknowledged, by name.
         self.stored: dict[str, str] = {}
         self.client_settings: dict[str, str] = {}
 
     # -- Kubernetes
 
     def shell(self, script: str, **variables: str) -> str:
-        """With `conclave`, and with the administrator's key once `sign_in` has found it."""
+        """Runs a shell script with `conclave` available, and with the administrator's key once `sign_in` has loaded it.
+        """
         program = f'conclave() {{ {shlex.quote(executable())} "$@"; }}'
         return self.kubernetes.shell(f"{program}\n{script}", self.folder, **self.client_settings, **variables)
 
@@ -44,34 +45,35 @@ class Release:
         return self.shell(f"helm --namespace=conclave {arguments}")
 
     def find(self, what: str) -> dict:
-        """Empty if there is none."""
+        """Returns a Kubernetes object as JSON, or an empty dict if it does not exist."""
         return json.loads(self.kubectl(f"get {what} --ignore-not-found --output=json") or "{}")
 
     def secret(self, name: str) -> dict[str, bytes]:
         return {key: base64.b64decode(value) for key, value in self.find(f"secret {name}").get("data", {}).items()}
 
     def pods(self) -> dict[str, str]:
-        """The ids of the nodes' pods, by name."""
+        """Returns the UIDs of the nodes' pods, by pod name."""
         return {pod["metadata"]["name"]: pod["metadata"]["uid"] for pod in self.find(f"pods {NODES}").get("items", [])}
 
     def make_namespace(self) -> None:
         self.shell("kubectl create namespace conclave; kubectl label namespace conclave pod-security.kubernetes.io/enforce=restricted")
 
     def delete_namespace(self) -> None:
-        # While it has pods, Kubernetes looks at a namespace again only after half their grace period.
+        # Delete the pods first: while a namespace has pods, Kubernetes rechecks it only after half their grace period.
         self.kubectl("delete statefulsets,jobs --all")
         self.kubectl("delete pods --all")
         self.shell(f"kubectl delete namespace conclave --ignore-not-found --timeout={SECONDS}s")
 
     def install(self, options: str = "") -> str:
-        """Returns the notes."""
+        """Installs the chart, and returns Helm's output with the release notes."""
         return self.helm(f"install conclave {self.chart} --wait --wait-for-jobs --timeout={SECONDS}s {options}")
 
     def upgrade(self, options: str) -> None:
         self.helm(f"upgrade conclave {self.chart} --reuse-values --wait --wait-for-jobs --timeout={SECONDS}s {options}")
 
     def uninstall(self) -> None:
-        # Helm 4's --wait counts a resource that it has not yet looked at as deleted, and then fails because the resource is still there.
+        # No --wait: Helm 4 treats a resource that it has not checked yet as deleted, and then fails because it still
+        # exists.
         self.helm("uninstall conclave")
         wait_for(lambda: not self.pods(), SECONDS, "the pods to end", every=1)
 
@@ -80,7 +82,7 @@ class Release:
         self.kubectl(f"delete pod {pod} --ignore-not-found")
 
     def report(self) -> str:
-        """What tells why a test has failed."""
+        """Returns pod states, events and logs for diagnosing a failed test."""
         return self.kubernetes.shell("""
             kubectl get pods --all-namespaces; kubectl --namespace=conclave get pvc,jobs,events | tail -n 40
             for namespace in conclave shop; do for pod in $(kubectl --namespace=$namespace get pods --output=name); do
@@ -93,17 +95,21 @@ class Release:
         self.trust({name: value.decode() for name, value in self.secret("conclave-admin").items()})
 
     def trust(self, key: dict[str, str]) -> None:
-        """Keeps the CA and this access key, as clients do."""
+        """Saves the cluster's CA and this access key for later client calls."""
         (self.folder / "authority.pem").write_text(self.find("configmap conclave-authority")["data"]["ca.pem"])
         place = {"AWS_ENDPOINT_URL": "https://conclave.conclave.svc:8443", "AWS_REGION": "us-east-1", "AWS_DEFAULT_REGION": "us-east-1"}
         self.client_settings = {**place, "AWS_CA_BUNDLE": str(self.folder / "authority.pem"), **key}
 
     def ask(self, command: str, pod: str = "conclave-0") -> dict:
-        """A command on a node. Empty while the node does not answer."""
+        """Runs a `conclave` command in a pod and returns its JSON output, or an empty dict while the node does not
+        respond.
+        """
         return json.loads(self.kubectl(f"exec {pod} --container=conclave -- conclave {command} --format json 2>/dev/null || true") or "{}")
 
     def wait_for_nodes(self, count: int) -> set[int]:
-        """Until so many pods are ready, and the cluster has no other members than so many voters that answer. Returns their ids."""
+        """Waits until `count` pods are ready and the cluster has exactly `count` members, all reachable voters. Returns
+        their IDs.
+        """
         def voters() -> set[int]:
             if len(self.pods()) != count or self.find("statefulset conclave")["status"].get("readyReplicas") != count:
                 return set()
@@ -114,7 +120,7 @@ class Release:
         return wait_for(voters, SECONDS, f"{count} voters", every=2)
 
     def check_secrets(self) -> None:
-        """All that were stored are there, and one more can be stored."""
+        """Stores one more secret, and checks that every secret stored so far is readable."""
         name, value = new_name("kept/"), new_value()
         self.shell(f'printf %s "$VALUE" | conclave secret set {name}', VALUE=value)
         self.stored[name] = value
@@ -123,7 +129,9 @@ class Release:
 
     @contextmanager
     def load(self, attempts: int = 1) -> Iterator[None]:
-        """No request may fail meanwhile. `attempts`: how often the SDK may send one."""
+        """Runs client load during the `with` block, and fails if any request fails. `attempts` is the SDK's maximum per
+        request.
+        """
         stop, result = (self.folder / name for name in ("stop", "load.json"))
         for file in (stop, result):
             file.unlink(missing_ok=True)

@@ -1,4 +1,4 @@
-"""SeaweedFS as the S3 server. It runs beside Kubernetes, so it outlasts every namespace."""
+"""SeaweedFS as the S3 server. It runs outside Kubernetes, so it survives the deletion of a namespace."""
 from __future__ import annotations
 
 import json
@@ -27,14 +27,16 @@ class Store:
         self.credentials.write_text(f"[default]\naws_access_key_id = {KEY_ID}\naws_secret_access_key = {self.secret}\n")
 
     def offer(self, release: Release) -> str:
-        """Puts its key and its CA into the namespace, and returns the chart's values for it."""
+        """Adds the store's credentials and CA to the namespace, and returns the Helm `--set` options for using the
+        store.
+        """
         release.kubectl(f"create secret generic store --from-file=credentials={self.credentials}")
         release.kubectl(f"create configmap store --from-file=ca.pem={self.authority.file}")
         values = {"url": URL, "endpoint": ENDPOINT, "credentialsSecret": "store", "caConfigMap": "store"}
         return " ".join(f"--set backups.s3.{name}={value}" for name, value in values.items())
 
     def snapshots(self, release: Release) -> list[dict]:
-        """As a machine without a node lists them."""
+        """Lists the stored snapshots as a machine without a node would."""
         options = f"--s3-endpoint-url {ENDPOINT} --s3-ca-file {self.authority.file} --s3-credentials-file {self.credentials}"
         return json.loads(release.shell(f"conclave operator snapshot list {URL} {options} --format json"))["snapshots"]
 

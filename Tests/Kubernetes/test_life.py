@@ -1,4 +1,6 @@
-"""One cluster from `helm install` to its restore from S3. Where a page of the manual has the commands, they are taken from there."""
+"""One cluster's life cycle, from `helm install` to a restore from S3. Commands come from the manual wherever it has
+them.
+"""
 from __future__ import annotations
 
 import json
@@ -19,8 +21,8 @@ from support.node import executable, new_value
 from support.waiting import wait_for
 
 PODS = "docs/use/pods.md"
-WAYS = ("sdk", "run", "agent")
-# Prints a digest of the password, by whichever way it has come.
+METHODS = ("sdk", "run", "agent")
+# Prints a digest of the password, whether it comes from the environment, the SDK or the agent's file.
 APPLICATION = """
 import hashlib, json, os, pathlib, signal, sys, time
 signal.signal(signal.SIGTERM, lambda *_: sys.exit())
@@ -48,30 +50,30 @@ def version() -> str:
 
 
 def follow_notes(release: Release) -> None:
-    """They copy the seal key to seal.key, and store a first secret."""
+    """Runs the commands in the chart's release notes, which copy the seal key to seal.key and store a first secret."""
     commands = "".join(re.findall(r"^    (.+\n)", release.helm("get notes conclave"), flags=re.M))
-    # A reader types more slowly than the port opens.
+    # Wait for the port-forward to open; a person typing the commands would be slow enough not to need this.
     wait = "trap 'kill $!' EXIT; until (: </dev/tcp/127.0.0.1/8443) 2>/dev/null; do kill -0 $!; sleep 0.2; done"
     release.shell(commands.replace(" &\n", f" &\n{wait}\n"))
     release.stored["my/first"] = "something to hide"
 
 
 def start_applications(release: Release) -> None:
-    """The page's pods, one for each way."""
+    """Starts the example pods from docs/use/pods.md, one for each method of reading a secret."""
     ((plain, _), (command,), (sidecar,)) = (blocks(PODS, title) for title in ("With an SDK", "With `conclave run`", "With the agent"))
-    for way, text in zip(WAYS, (plain, plain, sidecar)):
+    for method, text in zip(METHODS, (plain, plain, sidecar)):
         text = text.replace("registry.example.org/app", "app:1").replace("registry.example.org/conclave", f"conclave:{version()}")
         pod = yaml.safe_load(text)
-        pod["metadata"]["name"] = way
-        pod["spec"]["containers"][0] |= yaml.safe_load(command) if way == "run" else {}
+        pod["metadata"]["name"] = method
+        pod["spec"]["containers"][0] |= yaml.safe_load(command) if method == "run" else {}
         release.shell(f"kubectl create --filename=- <<<{shlex.quote(json.dumps(pod))}")
 
 
 def wait_for_password(release: Release, password: str) -> None:
     digest = run("sha256sum", typed=password).split()[0]
-    for way in WAYS:
-        log = f"kubectl --namespace=shop logs {way} --container=app --tail=1 2>/dev/null || true"
-        wait_for(lambda log=log: release.shell(log).strip() == digest, 120, f"the password in the pod '{way}'", every=1)
+    for method in METHODS:
+        log = f"kubectl --namespace=shop logs {method} --container=app --tail=1 2>/dev/null || true"
+        wait_for(lambda log=log: release.shell(log).strip() == digest, 120, f"the password in the pod '{method}'", every=1)
 
 
 def set_password(release: Release) -> str:
@@ -82,7 +84,7 @@ def set_password(release: Release) -> str:
 
 
 class TestLife:
-    def test_install_and_helm_test(self, release: Release) -> None:
+    def test_install_passes_helm_test(self, release: Release) -> None:
         (commands,) = [block for block in blocks("README.md", "Conclave") if "helm install" in block]
         printed = release.shell(commands.replace("Deploy/helm/conclave", str(release.chart)).replace("registry.example.org/", ""))
         assert re.search(r"Phase:\s+Succeeded", printed)
@@ -112,13 +114,13 @@ class TestLife:
         wait_for_password(release, set_password(release))
         say("by boto3, by `conclave run` and by the agent; each has followed a change")
 
-        stranger = "kubectl --namespace=shop create token default --audience=sts.amazonaws.com >token"
+        other_token = "kubectl --namespace=shop create token default --audience=sts.amazonaws.com >token"
         assume = "aws sts assume-role-with-web-identity --role-session-name other --web-identity-token file://token --role-arn"
         role = release.shell("aws iam get-role --role-name app --query Role.Arn --output text").strip()
-        assert "AccessDenied" in release.shell(f"{stranger}; {assume} {role} 2>&1 || true")
+        assert "AccessDenied" in release.shell(f"{other_token}; {assume} {role} 2>&1 || true")
         release.shell("kubectl --namespace=shop delete pods --all --wait=false")
 
-    def test_three_to_five_to_three_nodes(self, release: Release) -> None:
+    def test_scaling_to_five_nodes_and_back_fails_no_request(self, release: Release) -> None:
         three = release.wait_for_nodes(3)
         with release.load():
             release.upgrade("--set replicas=5")
@@ -128,7 +130,7 @@ class TestLife:
             say(f"nodes {sorted(three)}, then {sorted(five)}, then {sorted(three)}")
         release.check_secrets()
 
-    def test_a_lost_volume(self, release: Release) -> None:
+    def test_node_with_a_lost_volume_is_replaced(self, release: Release) -> None:
         before = release.wait_for_nodes(3)
         release.lose_volume("conclave-1")
         wait_for(lambda: release.wait_for_nodes(3) != before, SECONDS, "a new node")
@@ -137,8 +139,10 @@ class TestLife:
         release.check_secrets()
         say(f"node {min(after - before)} has replaced node {min(before - after)}")
 
-    def test_an_upgrade_under_load(self, release: Release, store: Store, tmp_path: Path) -> None:
-        """To another image of the same release, and with backups. test_bad_weather.py has the upgrade from the last release."""
+    def test_upgrade_under_load_fails_no_request(self, release: Release, store: Store, tmp_path: Path) -> None:
+        """Upgrades to another image of the same release, and enables backups. test_bad_weather.py upgrades from the
+        previous release.
+        """
         release.kubernetes.load_image(node_image(tmp_path, "conclave:next", Path(executable())))
         nodes, pods, key = release.wait_for_nodes(3), release.pods(), release.secret("conclave-seal")
         with release.load():
@@ -149,9 +153,9 @@ class TestLife:
         assert is_same_key
         release.check_secrets()
 
-    def test_a_restore_from_s3_with_only_the_seal_key(self, release: Release, store: Store) -> None:
+    def test_restore_from_s3_needs_only_the_seal_key(self, release: Release, store: Store) -> None:
         password = set_password(release)
-        # The next snapshot may have begun before that write.
+        # Wait for two snapshots, because the next one may have started before that write.
         earlier = len(store.snapshots(release))
         wait_for(lambda: len(store.snapshots(release)) >= earlier + 2, SECONDS, "two scheduled snapshots", every=3)
         volumes = {claim["spec"]["volumeName"] for claim in release.find("pvc")["items"]}
@@ -163,7 +167,7 @@ class TestLife:
         release.install(f"--set restore.from={URL}/ {store.offer(release)}")
         nodes = release.wait_for_nodes(3)
         assert volumes.isdisjoint(claim["spec"]["volumeName"] for claim in release.find("pvc")["items"])
-        # Clients have kept their CA and key, and pods their role.
+        # Clients still use their old CA and access key, and pods their old role.
         release.check_secrets()
         start_applications(release)
         wait_for_password(release, password)

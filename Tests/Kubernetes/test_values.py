@@ -1,4 +1,6 @@
-"""The chart's other values. The release is installed as Argo CD does it: rendered without a cluster, and applied without hooks."""
+"""The chart's optional values. The release is installed as Argo CD does it: rendered without cluster access, and
+applied without hooks.
+"""
 from __future__ import annotations
 
 import json
@@ -22,7 +24,8 @@ SIGN_IN = {"issuer": f"https://{ADDRESS}:7445", "clientId": "conclave", "clientS
 
 @pytest.fixture(scope="class")
 def values(release: Release) -> Iterator[dict]:
-    """The steps change them. A cluster of one node, beside Kubernetes, is the KMS."""
+    """The chart values, which the tests modify in turn. A one-node Conclave cluster outside Kubernetes acts as the KMS.
+    """
     place = f"--data-dir {release.folder}/kms --listen {ADDRESS}:7443 --peer-listen {ADDRESS}:7444"
     key = json.loads(release.shell(f"conclave operator init --region us-east-1 {place} --format json"))
     credentials = release.folder / "credentials"
@@ -35,7 +38,7 @@ def values(release: Release) -> Iterator[dict]:
         release.kubectl("create secret generic kms --from-file=credentials")
         release.kubectl("create configmap kms --from-file=kms/tls/ca.pem")
         release.kubectl("create secret generic sign-in --from-file=client-secret=<(openssl rand -hex 16)")
-        # On one machine, all pods can mount any claim.
+        # All pods can mount a ReadWriteOnce claim, because they run on one machine.
         spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
         claim = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "backups"}, "spec": spec}
         release.kubectl(f"create --filename=- <<<{shlex.quote(json.dumps(claim))}")
@@ -51,7 +54,7 @@ def company(tmp_path_factory: pytest.TempPathFactory) -> Authority:
 
 
 def issue(release: Release, company: Authority) -> Path:
-    """As cert-manager does."""
+    """Issues a certificate and stores it in a Secret, as cert-manager does."""
     certificate, key = company.issue(hosts=NAMES)
     files = f"--from-file=tls.crt={certificate} --from-file=tls.key={key} --from-file=ca.crt={company.file}"
     release.kubectl(f"create secret generic certificate {files} --dry-run=client --output=yaml | kubectl apply --filename=-")
@@ -66,7 +69,7 @@ def sync(release: Release, values: dict) -> None:
     release.kubectl(f"wait --for=condition=complete --timeout={SECONDS}s job --all")
 
 
-def wait_until_only_the_kms_opens(release: Release) -> None:
+def wait_for_kms_only_seal(release: Release) -> None:
     for pod in release.pods():
         def kinds(pod: str = pod) -> list[str]:
             return [seal["kind"] for seal in release.ask("operator seal list", pod)]
@@ -78,7 +81,7 @@ def has_step(release: Release, name: str) -> bool:
     return f"conclave/step-{name}" in release.find("configmap conclave-authority")["metadata"]["annotations"]
 
 
-def signs_in(release: Release) -> bool:
+def is_sign_in_enabled(release: Release) -> bool:
     return SIGN_IN["issuer"] in json.dumps(release.ask("provider list"))
 
 
@@ -87,14 +90,14 @@ class TestValues:
         issue(release, company)
         sync(release, values)
         release.wait_for_nodes(3)
-        wait_until_only_the_kms_opens(release)
+        wait_for_kms_only_seal(release)
         release.sign_in()
         release.client_settings["AWS_CA_BUNDLE"] = str(company.file)
         release.check_secrets()
         assert "oidc-provider/kubernetes" in release.shell("aws iam list-open-id-connect-providers")
-        assert signs_in(release)
+        assert is_sign_in_enabled(release)
 
-    def test_another_sync_changes_nothing(self, release: Release, values: dict) -> None:
+    def test_second_sync_changes_nothing(self, release: Release, values: dict) -> None:
         def versions() -> tuple:
             return release.pods(), release.kubectl("get secrets,configmaps,jobs --output=jsonpath='{.items[*].metadata.resourceVersion}'")
 
@@ -104,7 +107,7 @@ class TestValues:
 
     def test_a_renewed_certificate_is_served_and_a_new_ca_is_published(self, release: Release, company: Authority) -> None:
         pods, certificate = release.pods(), issue(release, company).read_text()
-        # A changed pod gets its mounts refreshed at once.
+        # Annotating a pod makes the kubelet refresh its mounts immediately.
         release.kubectl("annotate pods --all renewed=true")
         for pod in pods:
             show = f"openssl s_client -connect {pod}.conclave-nodes.conclave.svc:8443 </dev/null 2>/dev/null || true"
@@ -115,8 +118,8 @@ class TestValues:
         wait_for(lambda: release.find("configmap conclave-authority")["data"]["ca.pem"].count("BEGIN") == 2, 30, "both CAs", every=1)
         release.kubectl("exec conclave-0 -- conclave operator rotate-authority --finish")
 
-    def test_three_to_one_to_three_nodes(self, release: Release, values: dict) -> None:
-        """The pods that stop are a majority, and one of them leads."""
+    def test_scaling_to_one_node_and_back_keeps_all_secrets(self, release: Release, values: dict) -> None:
+        """The pods that are removed form a majority and include the leader."""
         three = release.wait_for_nodes(3)
         release.kubectl(f"exec conclave-0 -- conclave cluster transfer-leader --to {max(three)}")
         sync(release, values | {"replicas": 1})
@@ -125,7 +128,7 @@ class TestValues:
         sync(release, values)
         again = release.wait_for_nodes(3)
         assert again & three == one
-        wait_until_only_the_kms_opens(release)
+        wait_for_kms_only_seal(release)
         release.check_secrets()
         say(f"nodes {sorted(three)}, then {sorted(one)}, then {sorted(again)}")
 
@@ -137,11 +140,11 @@ class TestValues:
         release.kubectl("scale statefulset/conclave --replicas=3")
         assert release.wait_for_nodes(3) == nodes
 
-    def test_a_wrong_value_is_a_finding_and_sign_in_is_switched_off(self, release: Release, values: dict) -> None:
+    def test_invalid_value_is_a_finding_and_sign_in_can_be_disabled(self, release: Release, values: dict) -> None:
         del values["signIn"]
         sync(release, values | {"backups": values["backups"] | {"every": "99999d"}})
         wait_for(lambda: not has_step(release, "sign-in"), 60, "the end of sign-in", every=1)
-        assert not signs_in(release)
+        assert not is_sign_in_enabled(release)
 
         def findings() -> list[dict]:
             return [finding for finding in release.ask("status").get("findings", []) if finding["code"] == "chart-not-applied"]
@@ -156,7 +159,7 @@ class TestValues:
         release.kubectl("delete secret/conclave-seal secret/conclave-admin pvc/data-conclave-{0,1,2}")
         sync(release, values | {"restore": {"from": "/mnt/backups/last"}})
         release.wait_for_nodes(3)
-        wait_until_only_the_kms_opens(release)
+        wait_for_kms_only_seal(release)
         release.check_secrets()
         assert not release.find("secret conclave-admin") and has_step(release, "backups")
 

@@ -1,27 +1,27 @@
-/// Why bytes are not an encoding of what was expected. Every decoder refuses; none traps.
+/// The reason that decoding failed. Decoders throw on invalid input and never trap.
 public enum DecodingFailure: Error, Hashable, Sendable {
-    /// They end before the value does.
+    /// The input ends in the middle of a value.
     case truncated
-    /// Something follows the value.
+    /// Extra bytes follow the value.
     case trailingBytes
     /// A format version, tag or flag that this version does not know.
     case unknownValue
     /// A length, count or number beyond its limit, or a length that is not in its shortest form.
     case limitExceeded
-    /// Text that is not UTF-8, or not what it must be: a name, an account, an address.
+    /// Text that is not UTF-8, or not a valid name, account or address where one is expected.
     case malformedText
 }
 
-/// Reads what a ``ByteWriter`` wrote, from bytes that may be anybody's: every length is checked before anything is allocated.
+/// Decodes what a ``ByteWriter`` wrote. Safe for untrusted input: every length is checked before anything is allocated.
 ///
-/// Valid only inside ``decode(_:_:)``: it points into the bytes given there. Copies look ahead.
+/// Valid only inside ``decode(_:_:)``, because it points into that call's bytes. Copy a reader to look ahead.
 public struct ByteReader {
     @usableFromInline let bytes: UnsafeRawBufferPointer
     @usableFromInline var offset = 0
 
     @inlinable init(_ bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
 
-    /// Lets `body` read `bytes` and requires that it reads all of them.
+    /// Calls `body` with a reader for `bytes`, and throws unless it consumes all of them.
     @inlinable
     public static func decode<Value>(
         _ bytes: RawSpan, _ body: (inout ByteReader) throws(DecodingFailure) -> Value
@@ -36,7 +36,7 @@ public struct ByteReader {
 
     @inlinable public var isAtEnd: Bool { offset == bytes.count }
 
-    /// The next bytes, where they lie.
+    /// Consumes `count` bytes and returns them without copying.
     @inlinable
     public mutating func take(_ count: Int) throws(DecodingFailure) -> UnsafeRawBufferPointer {
         guard count <= bytes.count - offset else { throw .truncated }
@@ -44,24 +44,24 @@ public struct ByteReader {
         return UnsafeRawBufferPointer(rebasing: bytes[offset..<(offset + count)])
     }
 
-    /// Passes over what is left.
+    /// Skips the remaining bytes.
     @inlinable public mutating func skipRest() { offset = bytes.count }
 
     // MARK: Numbers
 
-    /// Most significant byte first.
+    /// Reads a big-endian integer.
     @inlinable
     public mutating func number<Number: FixedWidthInteger>(_ type: Number.Type = Number.self) throws(DecodingFailure) -> Number {
         Number(bigEndian: try take(MemoryLayout<Number>.size).loadUnaligned(as: Number.self))
     }
 
-    /// Takes the number that must come here, such as that of a format.
+    /// Consumes a number, such as a format version, and throws unless it equals `number`.
     @inlinable
     public mutating func expect<Number: FixedWidthInteger>(_ number: Number) throws(DecodingFailure) {
         guard try self.number() == number else { throw .unknownValue }
     }
 
-    /// Takes the bytes that must come here.
+    /// Consumes bytes, and throws unless they equal `magic`.
     @inlinable
     public mutating func expect(_ magic: [UInt8]) throws(DecodingFailure) {
         guard try take(magic.count).elementsEqual(magic) else { throw .unknownValue }
@@ -76,12 +76,12 @@ public struct ByteReader {
         }
     }
 
-    /// A length or a count.
+    /// Reads a length or a count.
     @inlinable
-    public mutating func count(_ form: LengthForm = .shortest, max: Int = .max) throws(DecodingFailure) -> Int {
+    public mutating func count(_ form: LengthForm = .varint, max: Int = .max) throws(DecodingFailure) -> Int {
         let count =
             switch form {
-            case .shortest: try shortestCount()
+            case .varint: try readVarint()
             case .uint16: Int(try number(UInt16.self))
             case .uint32: Int(try number(UInt32.self))
             }
@@ -89,12 +89,12 @@ public struct ByteReader {
         return count
     }
 
-    /// A count in its shortest form that may be any number of 56 bits.
-    @inlinable public mutating func longCount() throws(DecodingFailure) -> Int { try shortestCount(bits: 56) }
+    /// Reads a varint of up to 56 bits.
+    @inlinable public mutating func longCount() throws(DecodingFailure) -> Int { try readVarint(bits: 56) }
 
-    /// - Parameter bits: Groups of seven. Five groups are more than nearly any limit here.
+    /// - Parameter bits: The maximum width, a multiple of seven. The default exceeds nearly every limit in use.
     @inlinable
-    mutating func shortestCount(bits: Int = 35) throws(DecodingFailure) -> Int {
+    mutating func readVarint(bits: Int = 35) throws(DecodingFailure) -> Int {
         var count = 0
         for shift in stride(from: 0, to: bits, by: 7) {
             let byte = try number(UInt8.self)
@@ -108,42 +108,42 @@ public struct ByteReader {
 
     // MARK: Bytes
 
-    /// Bytes of a fixed number.
+    /// Reads exactly `count` bytes.
     @inlinable public mutating func bytes(_ count: Int) throws(DecodingFailure) -> [UInt8] { [UInt8](try take(count)) }
 
-    /// What a copy has read that looked ahead.
+    /// Reads the bytes up to the position of `ahead`, a look-ahead copy of this reader.
     public mutating func bytes(until ahead: ByteReader) throws(DecodingFailure) -> [UInt8] { try bytes(ahead.offset - offset) }
 
-    /// What is left.
+    /// Reads all remaining bytes.
     @inlinable
     public mutating func rest(max: Int = .max) throws(DecodingFailure) -> [UInt8] {
         guard bytes.count - offset <= max else { throw .limitExceeded }
         return try bytes(bytes.count - offset)
     }
 
-    /// Bytes behind their length.
+    /// Reads length-prefixed bytes.
     @inlinable
-    public mutating func field(length: LengthForm = .shortest, max: Int = .max) throws(DecodingFailure) -> [UInt8] {
+    public mutating func field(length: LengthForm = .varint, max: Int = .max) throws(DecodingFailure) -> [UInt8] {
         try bytes(try count(length, max: max))
     }
 
-    /// Passes over a field. Returns where it lies, counted from where the reader began.
+    /// Skips a length-prefixed field, and returns its range relative to the start of the input.
     @inlinable @discardableResult
-    public mutating func skipField(length: LengthForm = .shortest, max: Int = .max) throws(DecodingFailure) -> Range<Int> {
+    public mutating func skipField(length: LengthForm = .varint, max: Int = .max) throws(DecodingFailure) -> Range<Int> {
         let count = try take(try count(length, max: max)).count
         return (offset - count)..<offset
     }
 
-    /// UTF-8 behind its length in bytes.
+    /// Reads UTF-8 text prefixed with its length in bytes.
     @inlinable
-    public mutating func text(length: LengthForm = .shortest, max: Int = .max) throws(DecodingFailure) -> String {
+    public mutating func text(length: LengthForm = .varint, max: Int = .max) throws(DecodingFailure) -> String {
         let utf8 = try take(try count(length, max: max)).bindMemory(to: UInt8.self)
-        // Half the time of `String(validating:as:)`.
+        // Twice as fast as `String(validating:as:)`.
         guard let text = try? UTF8Span(validating: utf8.span) else { throw .malformedText }
         return String(copying: text)
     }
 
-    /// The same, where one text is likely to come: that one takes no allocation.
+    /// Reads text, and avoids an allocation if it equals `known`.
     @inlinable
     public mutating func text(max: Int, expecting known: String) throws(DecodingFailure) -> String {
         var ahead = self
@@ -152,9 +152,9 @@ public struct ByteReader {
         return known
     }
 
-    // MARK: Values of values
+    // MARK: Nested values
 
-    /// A value behind its length in bytes, which it must fill.
+    /// Reads a value prefixed with its length in bytes. The value must use exactly that length.
     @inlinable
     public mutating func sized<Value>(
         max: Int, _ body: (inout ByteReader) throws(DecodingFailure) -> Value
@@ -166,7 +166,7 @@ public struct ByteReader {
         return value
     }
 
-    /// A value behind a flag that says whether it is there.
+    /// Reads a presence flag, then the value if it is present.
     @inlinable
     public mutating func optional<Value>(
         _ body: (inout ByteReader) throws(DecodingFailure) -> Value
@@ -174,12 +174,13 @@ public struct ByteReader {
         try flag() ? try body(&self) : nil
     }
 
-    /// Values behind their number.
+    /// Reads a count, then that many values.
     ///
-    /// - Parameter elementBytesMin: Length of the shortest: a count that the bytes cannot hold reserves nothing.
+    /// - Parameter elementBytesMin: The minimum encoded size of an element. Prevents allocating for a count that the
+    ///   input cannot hold.
     @inlinable
     public mutating func list<Value>(
-        length: LengthForm = .shortest, max: Int = .max, elementBytesMin: Int = 1,
+        length: LengthForm = .varint, max: Int = .max, elementBytesMin: Int = 1,
         _ body: (inout ByteReader) throws(DecodingFailure) -> Value
     ) throws(DecodingFailure) -> [Value] {
         let count = try count(length, max: max)

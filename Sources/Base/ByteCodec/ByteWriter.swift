@@ -1,14 +1,15 @@
-/// How an encoding says how long something is, or how many there are.
+/// The encoding of a length or a count.
 public enum LengthForm: Sendable {
-    /// Seven bits a byte, the lowest first, in as few bytes as it takes (LEB128).
-    case shortest
-    /// A number of that width.
+    /// A varint: seven bits per byte, least significant first, in as few bytes as possible (LEB128).
+    case varint
+    /// A fixed-width, big-endian integer.
     case uint16, uint32
 }
 
-/// Where an encoding is written to: an array, a buffer of the network, a record of the log. A ``ByteReader`` reads it.
+/// A destination for encoded bytes, such as an array, a network buffer or a log record. ``ByteReader`` decodes the
+/// result.
 public protocol ByteWriter {
-    /// Writes the bytes alone.
+    /// Writes bytes without a length prefix.
     mutating func write(raw bytes: RawSpan)
 }
 
@@ -22,14 +23,14 @@ extension [UInt8]: ByteWriter {
     @inlinable
     public mutating func write(raw bytes: RawSpan) {
         bytes.withUnsafeBytes {
-            // Flags, tags and most lengths: half the time.
+            // Flags, tags and most lengths are a single byte, for which this is twice as fast.
             if $0.count == 1 { append($0[0]) } else { append(contentsOf: $0) }
         }
     }
 }
 
 extension ByteWriter {
-    /// Most significant byte first.
+    /// Writes a big-endian integer.
     @inlinable
     public mutating func write<Number: FixedWidthInteger>(_ number: Number) {
         withUnsafeBytes(of: number.bigEndian) { write(raw: $0.bytes) }
@@ -37,11 +38,11 @@ extension ByteWriter {
 
     @inlinable public mutating func write(_ flag: Bool) { write(UInt8(flag ? 1 : 0)) }
 
-    /// A length or a count.
+    /// Writes a length or a count.
     @inlinable
-    public mutating func write(count: Int, _ form: LengthForm = .shortest) {
+    public mutating func write(count: Int, _ form: LengthForm = .varint) {
         switch form {
-        case .shortest:
+        case .varint:
             var rest = UInt64(count)
             while rest >= 0x80 {
                 write(UInt8(truncatingIfNeeded: rest) | 0x80)
@@ -53,37 +54,37 @@ extension ByteWriter {
         }
     }
 
-    /// The bytes alone: for the last member, which ends where the encoding does.
+    /// Writes bytes without a length prefix, as for a final field that extends to the end of the encoding.
     @inlinable public mutating func write(raw bytes: [UInt8]) { write(raw: bytes.span.bytes) }
 
-    /// Length, then the bytes.
+    /// Writes the length, then the bytes.
     @inlinable
-    public mutating func write(field: RawSpan, length: LengthForm = .shortest) {
+    public mutating func write(field: RawSpan, length: LengthForm = .varint) {
         write(count: field.byteCount, length)
         write(raw: field)
     }
 
-    @inlinable public mutating func write(field: [UInt8], length: LengthForm = .shortest) { write(field: field.span.bytes, length: length) }
+    @inlinable public mutating func write(field: [UInt8], length: LengthForm = .varint) { write(field: field.span.bytes, length: length) }
 
-    /// Length in bytes of UTF-8, then the text.
-    @inlinable public mutating func write(_ text: String, length: LengthForm = .shortest) { write(field: text.utf8.span.bytes, length: length) }
+    /// Writes the UTF-8 length in bytes, then the text.
+    @inlinable public mutating func write(_ text: String, length: LengthForm = .varint) { write(field: text.utf8.span.bytes, length: length) }
 
-    /// A flag that says whether there is a value, then the value.
+    /// Writes a presence flag, then the value if it is present.
     @inlinable
     public mutating func write<Value>(optional value: Value?, _ body: (inout Self, Value) -> Void) {
         write(value != nil)
         if let value { body(&self, value) }
     }
 
-    /// The number of values, then each.
+    /// Writes the number of values, then each value.
     @inlinable
-    public mutating func write<Value>(list values: [Value], length: LengthForm = .shortest, _ body: (inout Self, Value) -> Void) {
+    public mutating func write<Value>(list values: [Value], length: LengthForm = .varint, _ body: (inout Self, Value) -> Void) {
         write(count: values.count, length)
         for value in values { body(&self, value) }
     }
 }
 
-/// Only counts: how long an encoding is that its length must stand before.
+/// Counts bytes without storing them, to compute the length prefix of an encoding.
 public struct ByteCounter: ByteWriter {
     public private(set) var count = 0
 

@@ -1,6 +1,6 @@
-/// Up to 640 bytes that lie where the value does, without an allocation: keys of rows, and what is authenticated with them.
+/// Up to 640 bytes stored inline, without a heap allocation. Used for row keys and their associated data.
 public struct ShortBytes: ByteWriter, Sendable {
-    /// The longest key of LMDB, and what stands around it.
+    /// Enough for LMDB's longest key plus the fields around it.
     public static let capacity = 640
 
     @usableFromInline var storage = InlineArray<640, UInt8>(repeating: 0)
@@ -15,10 +15,10 @@ public struct ShortBytes: ByteWriter, Sendable {
         body(&self)
     }
 
-    /// - Precondition: There is room: whoever writes here knows the limits of what it writes.
+    /// - Precondition: The bytes fit. Callers must bound the size of what they write.
     public mutating func write(raw bytes: RawSpan) {
         let end = count + bytes.byteCount
-        precondition(end <= Self.capacity, "short bytes have a limit")
+        precondition(end <= Self.capacity, "the bytes must fit the inline capacity")
         var space = storage.mutableSpan
         bytes.withUnsafeBytes { source in
             space.withUnsafeMutableBytes { UnsafeMutableRawBufferPointer(rebasing: $0[count..<end]).copyMemory(from: source) }
@@ -31,6 +31,6 @@ public struct ShortBytes: ByteWriter, Sendable {
         borrowing get { storage.span.extracting(first: count) }
     }
 
-    /// The same bytes, to keep.
+    /// A copy of the bytes as an array.
     public var array: [UInt8] { span.bytes.withUnsafeBytes { [UInt8]($0) } }
 }

@@ -24,6 +24,6 @@ static uint64_t absorb(uint64_t state, const unsigned char *bytes, size_t count)
 
 uint64_t row_checksum(const void *key, size_t key_count, const void *value, size_t value_count) {
     uint64_t state = absorb(absorb(1, key, key_count), value, value_count);
-    // Checksums are added up, so every bit of the input must reach every bit of the result.
+    // Checksums are summed, so every input bit must affect every output bit.
     return step(state ^ state >> 32, 0);
 }

@@ -10,7 +10,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-// A new descriptor gets the lowest free number, so this process's own stay far below.
+// Number of descriptors tracked. New descriptors get the lowest free number, so those that this process opens stay far
+// below this limit.
 enum { descriptor_count = 4096 };
 
 static struct {
@@ -39,7 +40,7 @@ void linux_remember_descriptors(void) {
 
 bool linux_was_ignored(int number) { return sigismember(&start.ignored, number) == 1; }
 
-// Runs between fork and exec, too: no locks, no allocations.
+// Also runs between fork and exec, so it must not take locks or allocate.
 static int execute(char *const arguments[], char *const environment[]) {
     for (int number = 0; number < descriptor_count; number++) {
         if (!start.is_open[number]) fcntl(number, F_SETFD, FD_CLOEXEC);
@@ -53,16 +54,16 @@ static int execute(char *const arguments[], char *const environment[]) {
 }
 
 int linux_become(char *const arguments[], char *const environment[]) {
-    // The setting belongs to the first thread, and this may be another.
+    // The parent-death signal is per thread and was set on the main thread, but the caller may be on another thread.
     prctl(PR_SET_PDEATHSIG, start.parent_death_signal);
     return execute(arguments, environment);
 }
 
 int linux_launch(char *const arguments[], char *const environment[], pid_t *process) {
-    // Closed by a successful exec; otherwise it carries the error.
+    // A successful exec closes this pipe; otherwise the child writes its errno value to it.
     int report[2];
     if (pipe2(report, O_CLOEXEC) != 0) return errno;
-    // The child must not run this process's handlers.
+    // Block all signals, so that the child cannot run this process's signal handlers.
     sigset_t all, before;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
@@ -89,10 +90,10 @@ static int caught[2];
 static void note(int number, siginfo_t *information, void *context) {
     (void)context;
     int error = errno;
-    // Timers and I/O have other facts in the sender's place.
+    // For timer and I/O signals, the memory of `si_pid` holds other data.
     bool has_sender = information->si_code == SI_USER || information->si_code == SI_QUEUE || information->si_code == SI_TKILL;
     struct linux_signal record = {number, has_sender ? information->si_pid : 0, information->si_code == SI_KERNEL};
-    // A full pipe loses the signal, and still wakes the reader.
+    // If the pipe is full the signal is dropped, but the reader still wakes up.
     (void)!write(caught[1], &record, sizeof record);
     errno = error;
 }

@@ -27,7 +27,7 @@ void linux_prepare_restart(const char *program, char *const *arguments) {
 
 static void close_descriptors_on_exec(void) {
     if (syscall(SYS_close_range, STDERR_FILENO + 1, ~0U, RANGE_CLOEXEC) == 0) return;
-    // Kernels before 5.11.
+    // Fallback for kernels before 5.11.
     struct rlimit limit;
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
     for (rlim_t descriptor = STDERR_FILENO + 1; descriptor < limit.rlim_cur && descriptor < 1 << 20; descriptor++) {
@@ -38,13 +38,13 @@ static void close_descriptors_on_exec(void) {
 int linux_restart(void) {
     if (restart_program == NULL) return EINVAL;
     close_descriptors_on_exec();
-    // The new program inherits blocked and ignored signals, and would miss a request to stop while it starts.
+    // The new program would inherit blocked and ignored signals and miss a stop request during startup, so reset them.
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     signal(SIGTERM, SIG_DFL);
     signal(SIGINT, SIG_DFL);
-    // The path keeps the process's name. The link still works when the file has been deleted.
+    // Try the path first, which preserves the process name. /proc/self/exe still works if the file has been deleted.
     execv(restart_program, restart_arguments);
     execv("/proc/self/exe", restart_arguments);
     return errno;

@@ -23,21 +23,21 @@ void linux_kill_process(int directory) { syscall(SYS_pidfd_send_signal, director
 #error "the sandbox's filter knows x86-64 and AArch64"
 #endif
 
-// Libraries have a way round a call that the kernel does not know.
+// Denied system calls return ENOSYS, since libraries have fallbacks for calls that the kernel does not implement.
 #define UNKNOWN BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS)
 #define DENY(call) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_##call, 0, 1), UNKNOWN
 
 static const struct sock_filter filter[] = {
-    // Other architectures, and x32, have other numbers for the same calls (seccomp(2)).
+    // Reject other architectures and x32, which use different system call numbers (seccomp(2)).
     BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch)),
     BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ARCHITECTURE, 1, 0), UNKNOWN,
     BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
     BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, 0x40000000, 0, 1), UNKNOWN,
-    // The session's keyring is inherited, whatever the namespaces.
+    // The session keyring is inherited regardless of namespaces.
     DENY(add_key), DENY(keyctl), DENY(request_key),
-    // Memory that counts for no process.
+    // These calls allocate memory that is not charged to any process.
     DENY(memfd_create), DENY(msgget), DENY(semget), DENY(shmget),
-    // Much of the kernel, and of no use to a function.
+    // These calls expose a large part of the kernel, and functions do not need them.
     DENY(bpf), DENY(io_uring_setup), DENY(perf_event_open), DENY(process_vm_writev), DENY(ptrace), DENY(syslog), DENY(userfaultfd),
     BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
 };

@@ -16,14 +16,15 @@ struct budget {
     unsigned items;
 };
 
-// Processor time, so that a busy machine refuses no more than an idle one.
+// Uses CPU time, so that a busy machine rejects no more patterns than an idle one.
 static int64_t thread_milliseconds(void) {
     struct timespec now = {0};
     clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-// Called before each item of the pattern. One of PCRE2's steps may scan the whole subject, so their number alone does not bound the time.
+// Callout that runs before each pattern item. A single PCRE2 step may scan the whole subject, so the step limit alone
+// does not bound the time.
 static int check_time(pcre2_callout_block *block, void *data) {
     (void)block;
     struct budget *budget = data;
@@ -59,7 +60,7 @@ PatternVerdict pattern_match(const char *pattern, size_t pattern_length, const v
     pcre2_code *code = pcre2_compile((PCRE2_SPTR)pattern, pattern_length, options, &error, &offset, dialect);
     pcre2_compile_context_free(dialect);
     if (!code) return error == PCRE2_ERROR_PATTERN_TOO_LARGE ? PatternVerdictTooCostly : PatternVerdictMalformed;
-    // All items share the time.
+    // All list items share one time budget.
     struct budget budget = {thread_milliseconds() + MILLISECONDS_MAX, 0};
     const char *item = subject_length ? subject : "", *end = item + subject_length;
     PatternVerdict verdict;

@@ -2,12 +2,12 @@ internal import Glibc
 
 /// Text in which status words have a colour: `"The cluster is \("healthy", .good)."`
 ///
-/// The colours are kept apart from the text until it is written, so users' text cannot bring its own.
+/// Colours are stored separately until the text is written, so user-supplied text cannot inject its own.
 package struct ColouredText: Sendable, ExpressibleByStringInterpolation, StringInterpolationProtocol {
     /// The raw values are the terminal's codes for green, yellow and red.
     package enum Colour: Int, Sendable {
         case good = 32
-        case doubtful = 33
+        case warning = 33
         case bad = 31
     }
 
@@ -28,16 +28,17 @@ package struct ColouredText: Sendable, ExpressibleByStringInterpolation, StringI
 }
 
 extension FileHandles {
-    /// In colour on a terminal, unless `NO_COLOR` is set (no-color.org) or the terminal has no colours.
+    /// Prints in colour if standard output is a terminal, unless `NO_COLOR` is set (no-color.org) or the terminal has
+    /// no colour support.
     package static func print(coloured text: ColouredText) {
-        let hasColours = isatty(STDOUT_FILENO) == 1 && Variables.text("NO_COLOR") == nil && Variables.text("TERM") != "dumb"
+        let hasColours = isatty(STDOUT_FILENO) == 1 && EnvironmentVariables.text("NO_COLOR") == nil && EnvironmentVariables.text("TERM") != "dumb"
         guard hasColours else { return Self.print(text.plain) }
-        // If the terminal has gone, the next part of the text says so.
-        func select(_ code: Int) { _ = Array("\u{1B}[\(code)m".utf8).withUnsafeBytes { writeUnchanged($0, to: STDOUT_FILENO) } }
+        // Write errors are ignored here; printing the next part of the text reports them.
+        func setColour(_ code: Int) { _ = Array("\u{1B}[\(code)m".utf8).withUnsafeBytes { writeUnchanged($0, to: STDOUT_FILENO) } }
         for (text, colour) in text.parts {
-            if let colour { select(colour.rawValue) }
+            if let colour { setColour(colour.rawValue) }
             Self.print(text)
-            if colour != nil { select(0) }
+            if colour != nil { setColour(0) }
         }
     }
 }

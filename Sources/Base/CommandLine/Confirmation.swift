@@ -1,7 +1,8 @@
 internal import ArgumentParser
 internal import Glibc
 
-/// How an operator agrees to something that loses data: he reads the plan and types a word, or says so beforehand.
+/// Asks the operator to confirm an action that loses data, either by typing a word after reading the plan or in advance
+/// with a flag.
 package struct Confirmation: ParsableArguments {
     @Flag(
         name: .customLong("accept-data-loss"),
@@ -10,14 +11,14 @@ package struct Confirmation: ParsableArguments {
 
     package init() {}
 
-    /// Shows the plan, and does it if the operator agrees.
+    /// Shows the plan, and carries it out if the operator confirms.
     ///
-    /// - Parameter step: Does it if it gets true; else it only shows what it would do.
+    /// - Parameter step: Performs the action when passed true; otherwise only shows what it would do.
     package func run(typing word: String, _ format: OutputFormat, _ step: (_ isConfirmed: Bool) throws -> Void) throws {
         try step(acceptsLoss)
         guard !acceptsLoss, format == .text else { return }
         guard isatty(STDIN_FILENO) == 1 else { return FileHandles.print("Nothing was changed. To do it, run this again with --accept-data-loss.\n") }
-        FileHandles.say("To do it, type '\(word)':")
+        FileHandles.printToStandardError("To do it, type '\(word)':")
         guard readLine()?.trimmed == word else { throw CommandFailure(description: "that was not '\(word)'; nothing was changed") }
         try step(true)
     }

@@ -1,14 +1,16 @@
 internal import Encodings
 
-/// Characters that steer a terminal, split a line or turn text around. They are shown as JSON writes them (`\u001b`), so JSON keeps its meaning.
+/// Characters that control a terminal, break a line or change text direction. They are shown as JSON escapes
+/// (`\u001b`), so JSON output keeps its meaning.
 enum ControlCharacters {
-    /// Unicode's control and format characters, and its separators of lines and paragraphs.
+    /// Matches Unicode control and format characters, and line and paragraph separators.
     static func contains(_ scalar: Unicode.Scalar) -> Bool {
         if scalar.isASCII { return scalar.value < 0x20 || scalar.value == 0x7F }
         return [.control, .format, .lineSeparator, .paragraphSeparator].contains(scalar.properties.generalCategory)
     }
 
-    /// The first one in UTF-8 text that is no line feed. Bytes that are no UTF-8 count, too: a terminal may take them for controls.
+    /// Finds the first control character other than a line feed in UTF-8 text. Invalid UTF-8 also counts, since a
+    /// terminal may interpret it as controls.
     static func first(in bytes: UnsafeRawBufferPointer) -> (place: Range<Int>, escape: String)? {
         var (parser, rest, offset) = (Unicode.UTF8.ForwardParser(), bytes.makeIterator(), 0)
         while true {
@@ -25,7 +27,8 @@ enum ControlCharacters {
 }
 
 extension String {
-    /// For users' text within a line or a cell. ``FileHandles`` escapes all other controls, but cannot tell whose a line feed is.
+    /// Escapes user-supplied text for use within a line or a table cell. ``FileHandles`` escapes all other control
+    /// characters, but cannot know whether a line feed came from the user.
     package var asOneLine: String {
         guard unicodeScalars.contains(where: ControlCharacters.contains) else { return self }
         return unicodeScalars.map { ControlCharacters.contains($0) ? JSONEscape.byNumber($0) : String($0) }.joined()

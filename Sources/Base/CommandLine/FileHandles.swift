@@ -1,29 +1,29 @@
 package import Crypto
 internal import Glibc
 
-/// Standard output and error, byte by byte: what is secret never becomes a `String`.
+/// Writes to standard output and standard error as raw bytes, so that secrets never have to become a `String`.
 ///
-/// All output of commands passes here, and ``ControlCharacters`` in it are escaped.
+/// All command output goes through here, and any ``ControlCharacters`` in it are escaped.
 package enum FileHandles {
-    /// Ends the program if nobody gets the text: it may be a token that is shown once.
+    /// Prints text, and exits if the write fails, since the text may be a token that is shown only once.
     package static func print(_ text: String) {
-        if !write(text) { endUnheard() }
+        if !write(text) { exitAfterWriteFailure() }
     }
 
-    /// The same, with a line end.
+    /// Prints a secret followed by a newline, and exits if the write fails.
     package static func print(_ secret: SecretBytes) {
-        if !secret.withUnsafeBytes({ write($0) }) { endUnheard() }
+        if !secret.withUnsafeBytes({ write($0) }) { exitAfterWriteFailure() }
         print("\n")
     }
 
-    private static func endUnheard() -> Never {
-        say("Error: the output could not be written: \(String(cString: strerror(errno)))")
+    private static func exitAfterWriteFailure() -> Never {
+        printToStandardError("Error: the output could not be written: \(String(cString: strerror(errno)))")
         exit(1)
     }
 
-    package static func say(_ sentence: String) { _ = write(sentence + "\n", to: STDERR_FILENO) }
+    package static func printToStandardError(_ sentence: String) { _ = write(sentence + "\n", to: STDERR_FILENO) }
 
-    /// - Returns: Whether everything was taken; if not, `errno` tells why.
+    /// - Returns: Whether everything was written; if not, `errno` has the reason.
     package static func write(_ text: String, to descriptor: CInt = STDOUT_FILENO) -> Bool {
         ProgressLine.erase()
         var text = text
@@ -32,15 +32,15 @@ package enum FileHandles {
 
     package static func write(_ bytes: UnsafeRawBufferPointer, to descriptor: CInt = STDOUT_FILENO) -> Bool {
         var rest = bytes
-        while let (place, escape) = ControlCharacters.first(in: rest) {
-            let before = UnsafeRawBufferPointer(rebasing: rest[..<place.lowerBound])
+        while let (range, escape) = ControlCharacters.first(in: rest) {
+            let before = UnsafeRawBufferPointer(rebasing: rest[..<range.lowerBound])
             guard writeUnchanged(before, to: descriptor), write(escape, to: descriptor) else { return false }
-            rest = UnsafeRawBufferPointer(rebasing: rest[place.upperBound...])
+            rest = UnsafeRawBufferPointer(rebasing: rest[range.upperBound...])
         }
         return writeUnchanged(rest, to: descriptor)
     }
 
-    /// For files that programs read.
+    /// Writes without escaping, for files that programs read.
     package static func writeUnchanged(_ bytes: UnsafeRawBufferPointer, to descriptor: CInt) -> Bool {
         var rest = bytes[...]
         while !rest.isEmpty {

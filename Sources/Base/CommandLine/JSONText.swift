@@ -1,13 +1,13 @@
 package import Crypto
 internal import FoundationEssentials
 
-/// What commands print with `--format json`: one line, names in snake case, sorted.
+/// The output of `--format json`: a single line with sorted, snake-case keys.
 package enum JSONText {
     package static func bytes(_ value: some Encodable) -> [UInt8] {
         let encoder = JSONEncoder()
         encoder.keyEncodingStrategy = .convertToSnakeCase
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        // Numbers and texts always encode.
+        // Encoding numbers and strings cannot fail.
         return (try? encoder.encode(value)).map { [UInt8]($0) } ?? []
     }
 

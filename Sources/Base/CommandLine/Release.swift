@@ -1,4 +1,4 @@
-/// The release that this program is.
+/// The version of this program.
 package enum Release {
     package static let version = "0.10.0"
 }

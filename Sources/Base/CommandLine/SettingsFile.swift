@@ -1,12 +1,11 @@
 /// The YAML file of `--config`: one mapping of setting names to values.
 package struct SettingsFile {
     let path: String
-    /// Lists with commas between their members. What is empty or null is not given.
+    /// Lists are joined with commas. Empty and null values count as unset.
     private var values: [String: String] = [:]
 
-    /// - Parameters:
-    ///   - names: The settings that there are.
-    ///   - lists: Those of them that may have several values.
+    /// - Parameter names: All known setting names.
+    /// - Parameter lists: The settings that accept several values.
     package init(path: String, names: [String], lists: some Collection<String>) throws(CommandFailure) {
         try self.init(try TextFile.read(path), path: path, names: names, lists: lists)
     }
@@ -30,7 +29,7 @@ package struct SettingsFile {
         }
     }
 
-    func given(_ name: String) -> Given? {
-        values[name].flatMap { $0.isEmpty ? nil : Given(text: $0, origin: "\(name) in '\(path)'") }
+    func rawSetting(_ name: String) -> RawSetting? {
+        values[name].flatMap { $0.isEmpty ? nil : RawSetting(text: $0, origin: "\(name) in '\(path)'") }
     }
 }

@@ -1,8 +1,8 @@
-/// Where settings come from: the flag wins over the variable, the variable over the file.
+/// Resolves settings: a flag overrides an environment variable, which overrides the file.
 package struct SettingsSource {
-    /// What stood on the command line, by setting name.
+    /// The command-line values, by setting name.
     var flags: [String: String]
-    /// The value of a variable that is set and not empty.
+    /// Returns an environment variable's value if it is set and not empty.
     var variable: (String) -> String?
     var file: SettingsFile?
 
@@ -12,23 +12,23 @@ package struct SettingsSource {
         self.file = file
     }
 
-    package func given(_ name: String) -> Given? {
-        if let text = flags[name] { return Given(text: text, origin: "--\(name)") }
-        let variable = Variables.name(of: name)
-        if let text = self.variable(variable) { return Given(text: text, origin: variable) }
-        return file?.given(name)
+    package func rawSetting(_ name: String) -> RawSetting? {
+        if let text = flags[name] { return RawSetting(text: text, origin: "--\(name)") }
+        let variable = EnvironmentVariables.name(of: name)
+        if let text = self.variable(variable) { return RawSetting(text: text, origin: variable) }
+        return file?.rawSetting(name)
     }
 
-    /// What `reader` makes of a setting; nil if it is not given.
-    package func read<Value>(_ name: String, _ reader: (String) throws(Objection) -> Value) throws(CommandFailure) -> Value? {
-        guard let given = given(name) else { return nil }
-        return try given.read(reader)
+    /// Parses a setting. Returns nil if it is not set.
+    package func read<Value>(_ name: String, _ parser: (String) throws(InvalidValue) -> Value) throws(CommandFailure) -> Value? {
+        guard let setting = rawSetting(name) else { return nil }
+        return try setting.parse(parser)
     }
 
-    /// The same for each member of a list.
-    package func readList<Value>(_ name: String, _ reader: (String) throws(Objection) -> Value) throws(CommandFailure) -> [Value] {
+    /// Parses each item of a list setting.
+    package func readList<Value>(_ name: String, _ parser: (String) throws(InvalidValue) -> Value) throws(CommandFailure) -> [Value] {
         var values: [Value] = []
-        for item in given(name)?.items ?? [] { values.append(try item.read(reader)) }
+        for item in rawSetting(name)?.items ?? [] { values.append(try item.parse(parser)) }
         return values
     }
 }

@@ -1,9 +1,9 @@
 extension String {
-    /// As one word of a shell, whatever it holds.
-    package var forShell: String { "'" + unicodeScalars.map { $0 == "'" ? #"'\''"# : String($0) }.joined() + "'" }
+    /// The string quoted as a single shell word.
+    package var shellQuoted: String { "'" + unicodeScalars.map { $0 == "'" ? #"'\''"# : String($0) }.joined() + "'" }
 
-    /// As ``forShell``, but without quotes if it needs none.
+    /// Like ``shellQuoted``, but omits the quotes if they are not needed.
     package var asShellWord: String {
-        !isEmpty && allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "%+,-./:=@_".contains($0)) } ? self : forShell
+        !isEmpty && allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "%+,-./:=@_".contains($0)) } ? self : shellQuoted
     }
 }

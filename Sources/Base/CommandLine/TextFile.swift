@@ -4,25 +4,26 @@ internal import Glibc
 
 /// Small text files that are not secret.
 package enum TextFile {
-    /// Largest file read, in bytes.
+    /// Maximum file size to read, in bytes.
     private static let byteCountMax = 1 << 20
 
     /// - Throws: ``CommandFailure`` with the path and the reason.
     package static func read(_ path: String) throws(CommandFailure) -> String {
-        guard let text = try bytes(path).withUnsafeBytes({ TextForm.text($0) }) else {
+        guard let text = try bytes(path).withUnsafeBytes({ TextEncoding.text($0) }) else {
             throw CommandFailure(description: "'\(path)' is not UTF-8 text; save it as UTF-8")
         }
         return text
     }
 
-    /// Reads PEM, where anything may stand around the objects: so do names that `openssl pkcs12` writes in the characters of another machine.
+    /// Reads a PEM file, tolerating invalid text around the objects, such as names that `openssl pkcs12` wrote in
+    /// another machine's encoding.
     package static func readPEM(_ path: String) throws(CommandFailure) -> String {
         let bytes = try bytes(path)
-        return bytes.withUnsafeBytes { TextForm.text($0) } ?? String(decoding: bytes, as: UTF8.self)
+        return bytes.withUnsafeBytes { TextEncoding.text($0) } ?? String(decoding: bytes, as: UTF8.self)
     }
 
     private static func bytes(_ path: String) throws(CommandFailure) -> [UInt8] {
-        // What `kubectl exec -i` gives may be root's, and cannot be opened again.
+        // Standard input from `kubectl exec -i` may be owned by root, and then cannot be reopened by path.
         let descriptor = path == "/dev/stdin" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { throw failure("cannot open", path) }
         defer { close(descriptor) }
@@ -38,7 +39,7 @@ package enum TextFile {
         throw CommandFailure(description: "'\(path)' is larger than \(byteCountMax) bytes")
     }
 
-    /// Replaces a file, as ``DurableFile`` does.
+    /// Atomically replaces a file, using ``DurableFile``.
     package static func write(_ text: String, to path: String) throws(CommandFailure) {
         do throws(FileFailure) {
             try DurableFile.write(text.utf8.span.bytes, to: path, mode: 0o644)
@@ -51,6 +52,7 @@ package enum TextFile {
 }
 
 extension String {
-    /// Whether this is a word of printable ASCII characters, as names are. What a power cut leaves of a file is empty or full of zeros.
+    /// Whether this is a non-empty word of printable ASCII characters, as names are. Rejects the empty or zero-filled
+    /// content that a power failure can leave in a file.
     package var isVisibleASCII: Bool { !isEmpty && utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f } }
 }

@@ -1,12 +1,12 @@
-/// A table for people.
+/// Formats a table for human-readable output.
 package enum TextTable {
-    /// - Parameter rows: Each with as many cells as there are heads.
-    package static func text(_ heads: [String], _ rows: [[String]]) -> String { coloured(heads, rows) { _, _ in nil }.plain }
+    /// - Parameter rows: Each row must have one cell per header.
+    package static func text(_ headers: [String], _ rows: [[String]]) -> String { coloured(headers, rows) { _, _ in nil }.plain }
 
-    /// - Parameter colour: Of a cell, by the indices of its row and its column.
-    package static func coloured(_ heads: [String], _ rows: [[String]], colour: (_ row: Int, _ column: Int) -> ColouredText.Colour?) -> ColouredText {
-        let lines = ([heads] + rows).map { $0.map(\.asOneLine) }
-        let widths = heads.indices.map { column in lines.map { $0[column].count }.max() ?? 0 }
+    /// - Parameter colour: Returns a cell's colour, given its row and column index.
+    package static func coloured(_ headers: [String], _ rows: [[String]], colour: (_ row: Int, _ column: Int) -> ColouredText.Colour?) -> ColouredText {
+        let lines = ([headers] + rows).map { $0.map(\.asOneLine) }
+        let widths = headers.indices.map { column in lines.map { $0[column].count }.max() ?? 0 }
         var table: ColouredText = ""
         for (row, cells) in lines.enumerated() {
             let last = cells.lastIndex { !$0.isEmpty } ?? 0

@@ -13,7 +13,7 @@ package struct YAMLReader {
     private struct Subtree {
         let value: YAMLValue
         let line: Int
-        /// The levels of collections in the value. An alias adds them to the depth at which it stands.
+        /// The nesting depth of collections in the value. An alias adds this to the depth at which it appears.
         var height = 0
     }
 
@@ -50,7 +50,7 @@ package struct YAMLReader {
 
     private mutating func onlyDocument() throws(Problem) -> YAMLValue? {
         guard let root = try next(depth: 0) else { return nil }
-        // The document's end must be followed by the input's.
+        // The end of the document must be followed by the end of the input.
         for expected in [YAML_DOCUMENT_END_EVENT, YAML_STREAM_END_EVENT] {
             var event = yaml_event_t()
             guard yaml_parser_parse(parser, &event) == 1 else { throw parserProblem }
@@ -76,13 +76,13 @@ package struct YAMLReader {
         case YAML_SCALAR_EVENT:
             let scalar = event.data.scalar
             let text = String(decoding: UnsafeBufferPointer(start: scalar.value, count: scalar.length), as: UTF8.self)
-            return remember(Subtree(value: .scalar(text, isPlain: scalar.style == YAML_PLAIN_SCALAR_STYLE), line: line), as: scalar.anchor)
+            return registerAnchor(Subtree(value: .scalar(text, isPlain: scalar.style == YAML_PLAIN_SCALAR_STYLE), line: line), as: scalar.anchor)
         case YAML_SEQUENCE_START_EVENT:
             let sequence = try collection(depth: depth + 1, line: line) { .sequence($0.map(\.value)) }
-            return remember(sequence, as: event.data.sequence_start.anchor)
+            return registerAnchor(sequence, as: event.data.sequence_start.anchor)
         case YAML_MAPPING_START_EVENT:
             let mapping = try collection(depth: depth + 1, line: line, Self.mapping)
-            return remember(mapping, as: event.data.mapping_start.anchor)
+            return registerAnchor(mapping, as: event.data.mapping_start.anchor)
         default:
             return nil
         }
@@ -95,7 +95,7 @@ package struct YAMLReader {
         return Subtree(value: try make(children), line: line, height: 1 + (children.map(\.height).max() ?? 0))
     }
 
-    /// - Parameter children: Keys and values in turn.
+    /// - Parameter children: Alternating keys and values.
     private static func mapping(_ children: [Subtree]) throws(Problem) -> YAMLValue {
         var names: Set<String> = []
         var pairs: [(key: YAMLValue, value: YAMLValue)] = []
@@ -111,7 +111,7 @@ package struct YAMLReader {
         guard depth <= depthMax else { throw Problem(line: line, text: "lists and mappings are nested more than \(depthMax) deep") }
     }
 
-    private mutating func remember(_ subtree: Subtree, as anchor: UnsafeMutablePointer<UInt8>?) -> Subtree {
+    private mutating func registerAnchor(_ subtree: Subtree, as anchor: UnsafeMutablePointer<UInt8>?) -> Subtree {
         if let anchor { anchors[String(cString: anchor)] = subtree }
         return subtree
     }

@@ -1,8 +1,9 @@
 internal import COpenSSL
 
-/// What a cryptographic operation can refuse.
+/// An error from a cryptographic operation.
 package enum CryptoError: Error, Equatable, CustomStringConvertible {
-    /// The tag does not match: another key, nonce or associated data, or altered bytes. Which of them is not known.
+    /// The tag does not match. The key, nonce or associated data is wrong, or the ciphertext was altered; the causes
+    /// are indistinguishable.
     case authenticationFailed
 
     package var description: String { "the ciphertext does not belong here or was altered" }
@@ -10,7 +11,7 @@ package enum CryptoError: Error, Equatable, CustomStringConvertible {
 
 /// AES-256-GCM (SP 800-38D) with a 96-bit nonce and a 128-bit tag after the ciphertext. Safe from any thread.
 ///
-/// Callers never choose a nonce twice for one key: see `Keyring`, which derives a key per message.
+/// Callers must never reuse a nonce with the same key; see `Keyring`, which derives a key per message.
 package enum AESGCM {
     /// Length of a key, in bytes.
     package static let keyByteCount = 32
@@ -31,9 +32,9 @@ package enum AESGCM {
         shim_gcm_forget()
     }
 
-    /// Writes ciphertext and tag of `plaintext` to `output`, which is as long as both.
+    /// Writes the ciphertext and tag to `output`, which must have exactly their combined length.
     ///
-    /// For what is no secret: the thread keeps the cipher's context, and in it the key until the next message.
+    /// Only for non-secret plaintext: the key stays in the thread's cipher context until the next message.
     package static func seal(_ plaintext: RawSpan, key: RawSpan, nonce: RawSpan, aad: RawSpan, into output: UnsafeMutableRawBufferPointer) {
         check(key, nonce)
         precondition(output.count == plaintext.byteCount + tagByteCount, "the output has room for ciphertext and tag")
@@ -57,7 +58,7 @@ package enum AESGCM {
 
     /// Decrypts ciphertext and tag.
     ///
-    /// - Throws: ``CryptoError/authenticationFailed``; no plaintext is given out then.
+    /// - Throws: ``CryptoError/authenticationFailed``, without exposing any plaintext.
     package static func open(_ sealed: RawSpan, key: RawSpan, nonce: RawSpan, aad: RawSpan) throws(CryptoError) -> SecretBytes {
         guard sealed.byteCount >= tagByteCount else { throw .authenticationFailed }
         var isAuthentic = false
@@ -69,9 +70,9 @@ package enum AESGCM {
         return plaintext
     }
 
-    /// Decrypts ciphertext and tag of what is no secret, or is ciphertext again, in place of what `plaintext` has.
+    /// Decrypts data that is not secret or is itself ciphertext, replacing the contents of `plaintext`.
     ///
-    /// - Throws: ``CryptoError/authenticationFailed``; no plaintext is given out then.
+    /// - Throws: ``CryptoError/authenticationFailed``, without exposing any plaintext.
     package static func open(_ sealed: RawSpan, key: RawSpan, nonce: RawSpan, aad: RawSpan, into plaintext: inout [UInt8]) throws(CryptoError) {
         guard sealed.byteCount >= tagByteCount else { throw .authenticationFailed }
         plaintext.removeAll(keepingCapacity: true)
@@ -83,9 +84,10 @@ package enum AESGCM {
         }
     }
 
-    /// Decrypts ciphertext and tag into `destination`, which has room for the plaintext. Call ``forgetKey()`` if that is a secret.
+    /// Decrypts into `destination`, which must have room for the plaintext. Call ``wipeCachedKey()`` afterwards if the
+    /// plaintext is secret.
     ///
-    /// - Throws: ``CryptoError/authenticationFailed``; `destination` is wiped then.
+    /// - Throws: ``CryptoError/authenticationFailed``, after wiping `destination`.
     package static func open(
         _ sealed: RawSpan, key: RawSpan, nonce: RawSpan, aad: RawSpan, to destination: UnsafeMutableRawBufferPointer
     ) throws(CryptoError) {
@@ -95,8 +97,8 @@ package enum AESGCM {
         }
     }
 
-    /// Overwrites the key of the last message in this thread's context of the cipher.
-    package static func forgetKey() { shim_gcm_forget() }
+    /// Wipes the last message's key from this thread's cipher context.
+    package static func wipeCachedKey() { shim_gcm_forget() }
 
     private static func open(
         _ sealed: RawSpan, key: RawSpan, nonce: RawSpan, aad: RawSpan, into destination: UnsafeMutableRawBufferPointer

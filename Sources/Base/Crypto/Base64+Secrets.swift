@@ -1,12 +1,12 @@
 package import Encodings
 
 extension Base64 {
-    /// Decodes a text strictly, into memory that is wiped.
+    /// Decodes strict base64 into memory that is wiped on release.
     ///
     /// - Returns: Nil when the text is not base64.
     package static func decode(_ text: SecretBytes) -> SecretBytes? { decode(text.bytes) }
 
-    /// The same for a text that lies elsewhere.
+    /// Decodes strict base64 from a span into memory that is wiped on release.
     package static func decode(_ text: RawSpan) -> SecretBytes? {
         text.withUnsafeBytes { text in
             guard let count = decodedCount(of: text) else { return nil }

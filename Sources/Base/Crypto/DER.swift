@@ -1,18 +1,18 @@
-/// Writes the few forms of ASN.1 that public keys and ECDSA signatures are made of (X.690, distinguished encoding).
+/// Encodes the few ASN.1 types needed for public keys and ECDSA signatures (X.690, Distinguished Encoding Rules).
 enum DER {
     static func sequence(_ parts: [UInt8]...) -> [UInt8] { value(0x30, parts.flatMap { $0 }) }
 
-    /// - Parameter content: The identifier's numbers, as they are encoded.
+    /// - Parameter content: The identifier's components, already encoded.
     static func objectIdentifier(_ content: [UInt8]) -> [UInt8] { value(0x06, content) }
 
     static let null: [UInt8] = [0x05, 0x00]
 
     static func bitString(_ bytes: [UInt8]) -> [UInt8] { value(0x03, [0] + bytes) }
 
-    /// A number that is not negative, from its bytes, the highest first.
+    /// Encodes a non-negative integer from its big-endian bytes.
     static func integer(_ bytes: some Collection<UInt8>) -> [UInt8] {
         let digits = Array(bytes.drop { $0 == 0 })
-        // A first byte of 128 or more would make it negative; zero has one byte, too.
+        // Prepend a zero if the high bit is set, which would otherwise mean negative, and to encode zero itself.
         return value(0x02, (digits.first ?? 0x80 >= 0x80 ? [0] : []) + digits)
     }
 

@@ -1,11 +1,11 @@
 internal import COpenSSL
 
-/// A private key on P-256 that makes JSON Web Signatures of the algorithm ES256 (RFC 7518, section 3.4).
+/// A P-256 private key that creates JSON Web Signatures with the ES256 algorithm (RFC 7518, section 3.4).
 package struct ES256Key: Sendable {
     private static let numberByteCount = 32
 
     private let key: PrivateKey
-    /// The coordinates of the public key, the highest byte first.
+    /// The big-endian coordinates of the public key.
     package let x, y: [UInt8]
 
     package static func generate() throws(CertificateError) -> ES256Key { try ES256Key(try .generateP256()) }
@@ -24,7 +24,7 @@ package struct ES256Key: Sendable {
         (self.key, self.x, self.y) = (key, x, y)
     }
 
-    /// In the form of SEC 1: `EC PRIVATE KEY`.
+    /// Returns the key in SEC 1 format (`EC PRIVATE KEY`).
     package func pem() throws(CertificateError) -> SecretBytes {
         ErrorQueue.clear()
         guard let bio = BIO_new(BIO_s_secmem()) else { throw .last(.failed, "writing a private key") }
@@ -37,7 +37,7 @@ package struct ES256Key: Sendable {
         return SecretBytes(copying: UnsafeRawBufferPointer(start: start, count: count))
     }
 
-    /// - Returns: Both numbers of the signature, one behind the other.
+    /// - Returns: The signature as the concatenation of `r` and `s`.
     package func sign(_ message: [UInt8]) throws(CertificateError) -> [UInt8] {
         ErrorQueue.clear()
         guard let context = EVP_MD_CTX_new() else { throw .last(.failed, "signing") }

@@ -2,11 +2,11 @@ internal import COpenSSL
 
 /// A key for HMAC-SHA-256 (FIPS 198-1). Safe from any thread.
 package struct HMACKey: Sendable, CustomStringConvertible, CustomReflectable {
-    /// A `shim_hmac_halves`.
+    /// The precomputed inner and outer hash states, as a `shim_hmac_halves`.
     private let halves: SecretBytes
 
     package init(_ key: RawSpan) {
-        // Of one that is longer, the hash.
+        // A key longer than one block is replaced by its hash.
         let block = SecretBytes(count: Int(SHA256_CBLOCK)) { block in
             if key.byteCount > block.count {
                 var hash = SHA256.hash(key)
@@ -23,10 +23,10 @@ package struct HMACKey: Sendable, CustomStringConvertible, CustomReflectable {
 
     package init(_ key: SecretBytes) { self.init(key.bytes) }
 
-    /// The authenticator of `data` with `more` behind it.
+    /// Returns the HMAC of `data` followed by `more`.
     package func authenticate(_ data: RawSpan, _ more: RawSpan = RawSpan()) -> Digest { Digest { authenticate(data, more, into: $0) } }
 
-    /// Writes the 32 bytes of the authenticator to `out`, for one that is secret.
+    /// Writes the 32-byte HMAC to `out`. Use this when the result is secret.
     func authenticate(_ data: RawSpan, _ more: RawSpan = RawSpan(), into out: UnsafeMutableRawBufferPointer) {
         precondition(out.count == Digest.byteCount, "an authenticator has 32 bytes")
         halves.withUnsafeBytes { halves in
@@ -43,6 +43,6 @@ package struct HMACKey: Sendable, CustomStringConvertible, CustomReflectable {
 
     /// Always `<redacted>`.
     package var description: String { "<redacted>" }
-    /// Shows nothing.
+    /// Hides the key from reflection.
     package var customMirror: Mirror { Mirror(self, children: [:]) }
 }

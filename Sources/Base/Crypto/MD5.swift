@@ -1,6 +1,6 @@
 internal import COpenSSL
 
-/// Only for the header `Content-MD5`, which S3 demands in a bucket with Object Lock. It protects nothing.
+/// MD5, only for the `Content-MD5` header that S3 requires in buckets with Object Lock. Not used for security.
 package enum MD5 {
     /// - Returns: Nil where OpenSSL offers no MD5, as in FIPS mode.
     package static func hash(_ data: RawSpan) -> [UInt8]? {

@@ -16,10 +16,10 @@ package struct SHA256Hasher: Sendable {
 
     package init() { shim_sha256_begin(&state) }
 
-    /// Takes in `data` after what came before.
+    /// Appends `data` to the input.
     package mutating func update(_ data: RawSpan) { data.withPointer { shim_sha256_update(&state, $0, $1) } }
 
-    /// The digest of everything taken in; the hasher then starts again from nothing.
+    /// Returns the digest of all input, and resets the hasher.
     package mutating func finalize() -> Digest {
         let digest = Digest { shim_sha256_end(&state, $0.baseAddress?.bytes) }
         shim_sha256_begin(&state)

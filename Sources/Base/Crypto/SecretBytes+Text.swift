@@ -1,7 +1,7 @@
 extension SecretBytes {
     package convenience init(utf8 text: String) { self.init(count: text.utf8.count) { $0.copyBytes(from: text.utf8) } }
 
-    /// A secret between two texts.
+    /// Concatenates a prefix, a secret and a suffix.
     package convenience init(_ before: String, _ secret: SecretBytes, _ after: String) {
         let (before, after) = (Array(before.utf8), Array(after.utf8))
         self.init(count: before.count + secret.count + after.count) { destination in
@@ -11,6 +11,6 @@ extension SecretBytes {
         }
     }
 
-    /// A copy that nobody wipes.
+    /// The secret as a `String`. This copy is never wiped.
     package var revealed: String { withUnsafeBytes { String(decoding: $0, as: UTF8.self) } }
 }

@@ -2,13 +2,14 @@ internal import COpenSSL
 
 /// Random bytes from OpenSSL's generator (seeded by the kernel). Safe from any thread.
 package enum SecureRandom {
-    /// Fills `bytes` with what is secret. A generator that fails must stop the process: nothing it would protect may go on.
+    /// Fills `bytes` with secret random data. Traps if the generator fails, since nothing that depends on it could
+    /// continue safely.
     package static func fill(_ bytes: UnsafeMutableRawBufferPointer) {
         guard bytes.count > 0 else { return }
         check(RAND_bytes(bytes.baseAddress?.bytes, CInt(bytes.count)))
     }
 
-    /// The same for what is not secret (identifiers, salts, nonces), at a tenth of the cost.
+    /// Fills `bytes` with non-secret random data (identifiers, salts, nonces), at a tenth of the cost.
     private static func fillPublic(_ bytes: UnsafeMutableRawBufferPointer) { check(shim_random_public(bytes.baseAddress?.bytes, bytes.count)) }
 
     private static func check(_ status: CInt) { precondition(status == 1, "the random generator failed; no key or nonce may be made") }
@@ -28,7 +29,7 @@ package enum SecureRandom {
         return words
     }
 
-    /// The same source as a standard generator, for shuffles and unbiased choices that are not secret.
+    /// A `RandomNumberGenerator` backed by the same source, for non-secret shuffles and unbiased choices.
     package struct Generator: RandomNumberGenerator, Sendable {
         package init() {}
         package mutating func next() -> UInt64 {

@@ -1,10 +1,10 @@
 internal import COpenSSL
 
-/// Somebody's public key, with which their signatures are checked: RSA (PKCS #1 v1.5), or ECDSA on a curve of NIST.
+/// A public key for verifying signatures: RSA (PKCS #1 v1.5), or ECDSA on a NIST curve.
 ///
 /// Sendable: an `EVP_PKEY` is never changed after it is made, and OpenSSL counts its references atomically.
 package final class VerifyingKey: @unchecked Sendable {
-    /// What a message is hashed with before it is signed.
+    /// The hash function applied to a message before signing.
     package enum Hash: Sendable { case sha256, sha384, sha512 }
 
     /// Curves of FIPS 186-4.
@@ -31,9 +31,10 @@ package final class VerifyingKey: @unchecked Sendable {
 
     package enum Kind: Hashable, Sendable { case rsa, ecdsa(Curve) }
 
-    /// Shorter moduli can be factored (RFC 7518, section 3.3); with longer ones, whoever sends signatures could keep this server busy.
+    /// Shorter moduli can be factored (RFC 7518, section 3.3); longer ones would let a sender of signatures exhaust
+    /// this server's CPU.
     package static let modulusBitCounts = 2_048...8_192
-    /// A longer exponent makes a signature no better and its check slower. 65,537 has three bytes.
+    /// A longer exponent slows verification without adding security. The usual 65,537 takes three bytes.
     static let exponentByteCountMax = 4
 
     package let kind: Kind
@@ -41,7 +42,7 @@ package final class VerifyingKey: @unchecked Sendable {
 
     deinit { EVP_PKEY_free(pointer) }
 
-    /// An RSA key from its two numbers, the highest byte first. Nil when they cannot be those of one.
+    /// Creates an RSA key from its big-endian modulus and exponent. Returns nil if they are invalid.
     package convenience init?(modulus: [UInt8], exponent: [UInt8]) {
         guard modulus.count <= Self.modulusBitCounts.upperBound / 8, exponent.count <= Self.exponentByteCountMax else { return nil }
         let rsaEncryption: [UInt8] = [0x2A, 0x86, 0x48, 0x86, 0xF7, 0x0D, 0x01, 0x01, 0x01]
@@ -51,16 +52,16 @@ package final class VerifyingKey: @unchecked Sendable {
         guard Self.modulusBitCounts ~= Int(EVP_PKEY_get_bits(pointer)) else { return nil }
     }
 
-    /// An ECDSA key from its point's coordinates, the highest byte first. Nil when there is no such point on the curve.
+    /// Creates an ECDSA key from its big-endian coordinates. Returns nil if the point is not on the curve.
     package convenience init?(curve: Curve, x: [UInt8], y: [UInt8]) {
         guard x.count == curve.coordinateByteCount, y.count == curve.coordinateByteCount else { return nil }
         let ecPublicKey: [UInt8] = [0x2A, 0x86, 0x48, 0xCE, 0x3D, 0x02, 0x01]
-        // 4: a point with both coordinates (SEC 1, section 2.3.3).
+        // The prefix 4 marks an uncompressed point (SEC 1, section 2.3.3).
         self.init(
             .ecdsa(curve), algorithm: DER.sequence(DER.objectIdentifier(ecPublicKey), DER.objectIdentifier(curve.identifier)), key: [4] + x + y)
     }
 
-    /// - Parameters: The two parts of a SubjectPublicKeyInfo (RFC 5280, section 4.1).
+    /// `algorithm` and `key` are the two parts of a SubjectPublicKeyInfo (RFC 5280, section 4.1).
     private init?(_ kind: Kind, algorithm: [UInt8], key: [UInt8]) {
         let info = DER.sequence(algorithm, DER.bitString(key))
         let pointer = info.withUnsafeBufferPointer { bytes in
@@ -75,8 +76,9 @@ package final class VerifyingKey: @unchecked Sendable {
 
     /// Whether the key's owner signed `message`. Safe from any thread.
     ///
-    /// - Parameter signature: For ECDSA both numbers one behind the other, as JSON Web Signatures have them (RFC 7518, section 3.4).
-    package func accepts(_ signature: [UInt8], of message: RawSpan, hash: Hash) -> Bool {
+    /// - Parameter signature: For ECDSA, the concatenation of `r` and `s`, as in JSON Web Signatures (RFC 7518, section
+    ///   3.4).
+    package func isValidSignature(_ signature: [UInt8], of message: RawSpan, hash: Hash) -> Bool {
         var signature = signature
         if case .ecdsa(let curve) = kind {
             guard signature.count == 2 * curve.coordinateByteCount else { return false }

@@ -14,7 +14,7 @@ package enum X25519 {
         return bytes
     }
 
-    /// - Returns: Nil for a public key of another length, or of small order.
+    /// - Returns: Nil if the public key has the wrong length or is of small order.
     package static func sharedSecret(_ privateKey: SecretBytes, _ publicKey: [UInt8]) -> SecretBytes? {
         defer { ErrorQueue.clear() }
         guard let peer = EVP_PKEY_new_raw_public_key(NID_X25519, nil, publicKey, publicKey.count) else { return nil }

@@ -1,5 +1,5 @@
-/// Base64 in the standard alphabet with padding (RFC 4648, section 4). Fit for secrets: it looks nothing up in a table, and what works on
-/// memory of the caller makes no copy in between.
+/// Base64 with the standard alphabet and padding (RFC 4648, section 4). Suitable for secrets: it uses no lookup tables,
+/// and the functions that work on caller-provided memory make no intermediate copies.
 package enum Base64 {
     /// Length of the text for `count` bytes.
     package static func encodedCount(_ count: Int) -> Int { (count + 2) / 3 * 4 }
@@ -10,12 +10,12 @@ package enum Base64 {
         Base64Alphabet.standard.encode(bytes, into: output)
     }
 
-    /// Number of bytes that a text stands for; nil for a length that no text has.
+    /// Returns the decoded size in bytes, or nil if the text has an invalid length.
     package static func decodedCount(of text: UnsafeRawBufferPointer) -> Int? {
         digits(of: text).map { Base64Alphabet.byteCount(digitCount: $0.count) }
     }
 
-    /// Decodes a text strictly: padding in full, no blanks or line ends, no bits set that no byte uses.
+    /// Decodes strictly: requires full padding, no whitespace, and unused trailing bits set to zero.
     ///
     /// - Parameter output: Has room for ``decodedCount(of:)`` bytes.
     /// - Returns: Whether the text is valid.
@@ -23,7 +23,7 @@ package enum Base64 {
         digits(of: text).map { Base64Alphabet.standard.decode($0, into: output) } ?? false
     }
 
-    /// Decodes a text as strictly, into the beginning of its own memory.
+    /// Decodes strictly, writing the result over the start of the input.
     ///
     /// - Returns: The number of bytes; nil when the text is not base64.
     package static func decodeInPlace(_ memory: UnsafeMutableRawBufferPointer) -> Int? {
@@ -32,12 +32,12 @@ package enum Base64 {
         return count
     }
 
-    /// Decodes a text that is no secret, and whose last digit may have bits set that no byte uses.
+    /// Decodes non-secret text, allowing the last digit to have unused bits set.
     package static func decodeIgnoringSpareBits(_ text: String) -> [UInt8]? {
         Array(text.utf8).withUnsafeBytes { digits(of: $0).flatMap { Base64Alphabet.standard.decode($0, ignoresSpareBits: true) } }
     }
 
-    /// The text without its padding; nil unless it consists of whole groups.
+    /// Returns the text without its padding, or nil if its length is not a multiple of four.
     private static func digits(of text: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
         guard text.count.isMultiple(of: 4) else { return nil }
         let padding = Base64Alphabet.padding

@@ -1,4 +1,4 @@
-/// The digits of Base64, by arithmetic and not by tables: which cache lines are touched does not depend on a secret.
+/// Converts Base64 digits with arithmetic instead of tables, so that cache access patterns do not depend on a secret.
 enum Base64Alphabet {
     /// RFC 4648, section 4.
     case standard
@@ -10,7 +10,7 @@ enum Base64Alphabet {
     /// The digits for 62 and 63, in which the alphabets differ.
     private var lastDigits: (UInt32, UInt32) { self == .standard ? (43, 47) : (45, 95) }
 
-    /// Fills `output` with the digits for `bytes`, and with padding where it has room behind them.
+    /// Fills `output` with the digits for `bytes`, followed by padding if there is room.
     func encode(_ bytes: UnsafeRawBufferPointer, into output: UnsafeMutableRawBufferPointer) {
         var written = 0
         for start in stride(from: 0, to: bytes.count, by: 3) {
@@ -24,13 +24,14 @@ enum Base64Alphabet {
         }
     }
 
-    /// Number of bytes that so many digits stand for.
+    /// The number of bytes that `digitCount` digits decode to.
     static func byteCount(digitCount: Int) -> Int { digitCount * 3 / 4 }
 
-    /// Decodes digits without padding into the beginning of `output`, which may be their own memory: each group is read before its bytes are
-    /// written, and they lie no further on than the group does.
+    /// Decodes unpadded digits into the start of `output`, which may be the same memory as the input: each group is
+    /// read before its bytes are written, and writes never overtake reads.
     ///
-    /// - Parameter ignoresSpareBits: Whether the last digit may have bits set that no byte uses. Such bytes have several spellings.
+    /// - Parameter ignoresSpareBits: Whether the last digit may have unused bits set, which gives the same bytes
+    ///   several encodings.
     /// - Returns: Whether the text is valid.
     func decode(_ digits: UnsafeRawBufferPointer, into output: UnsafeMutableRawBufferPointer, ignoresSpareBits: Bool = false) -> Bool {
         precondition(output.count >= Self.byteCount(digitCount: digits.count), "the size was computed from the same count")
@@ -58,18 +59,18 @@ enum Base64Alphabet {
         return invalid == 0 && (ignoresSpareBits || spare == 0)
     }
 
-    /// The same into an array; nil for a text that is not valid.
+    /// Decodes into an array. Returns nil if the text is invalid.
     func decode(_ digits: UnsafeRawBufferPointer, ignoresSpareBits: Bool = false) -> [UInt8]? {
         var bytes = [UInt8](repeating: 0, count: Self.byteCount(digitCount: digits.count))
         let isValid = bytes.withUnsafeMutableBytes { decode(digits, into: $0, ignoresSpareBits: ignoresSpareBits) }
         return isValid ? bytes : nil
     }
 
-    /// The value of a digit, or all bits set: sums of masks, one of which at most is not zero.
+    /// Returns a digit's value, or all ones for an invalid digit. Combines masks, of which at most one is non-zero.
     private func value(of digit: UInt8) -> UInt32 {
         let character = UInt32(digit)
         func isIn(_ first: UInt32, _ last: UInt32) -> UInt32 {
-            // All ones if first <= character <= last: both differences are not negative then.
+            // All ones if first <= character <= last, since neither difference is negative then.
             ((character &- first) | (last &- character)) >> 31 &- 1
         }
         let (digit62, digit63) = lastDigits

@@ -1,6 +1,6 @@
-/// Writes bytes one piece after the other into memory whose size was computed before. Writing past the end traps.
+/// Writes bytes sequentially into a buffer of precomputed size. Writing past the end traps.
 ///
-/// Every answer is written through it, so its members are inlined into other modules.
+/// Every response is written through this type, so its members are inlinable across modules.
 public struct ByteCursor {
     @usableFromInline let output: UnsafeMutableRawBufferPointer
     @usableFromInline var written = 0
@@ -26,7 +26,7 @@ public struct ByteCursor {
 
     @inlinable
     public mutating func append(_ text: String) {
-        // Every native string lends its UTF-8; one bridged from elsewhere is copied first.
+        // Native strings expose contiguous UTF-8; a bridged string is copied first.
         if text.utf8.withContiguousStorageIfAvailable({ append(UnsafeRawBufferPointer($0)) }) == nil {
             Array(text.utf8).withUnsafeBytes { append($0) }
         }
@@ -39,7 +39,7 @@ public struct ByteCursor {
         written += 1
     }
 
-    /// Appends a number without sign in decimal.
+    /// Appends a non-negative number in decimal.
     @inlinable
     public mutating func append(decimal number: Int) {
         precondition(number >= 0, "counts are not negative")

@@ -1,9 +1,10 @@
-/// A day of the Gregorian calendar. Counted here, because the system's answer depends on its time zone files, and all nodes must agree.
+/// A date in the Gregorian calendar. Computed here because the system's result depends on its time zone files, and all
+/// nodes must agree.
 ///
 /// The arithmetic works in 400-year cycles that begin on a first of March, so that a leap day is the last day of its year.
 package struct CivilDate: Sendable {
     private static let daysPerCycle: Int64 = 146_097
-    /// From 1 March of the year 0 to 1 January 1970.
+    /// The number of days from 1 March of the year 0 to 1 January 1970.
     private static let daysBefore1970: Int64 = 719_468
 
     package let year: Int
@@ -12,7 +13,7 @@ package struct CivilDate: Sendable {
     /// 1 to 31.
     package let day: Int
 
-    /// Nil for a day that does not exist.
+    /// Returns nil for an invalid date.
     package init?(year: Int, month: Int, day: Int) {
         guard 1...12 ~= month, 1...Self.dayCount(year: year, month: month) ~= day else { return nil }
         (self.year, self.month, self.day) = (year, month, day)
@@ -48,7 +49,7 @@ package struct CivilDate: Sendable {
     }
 }
 
-/// A second of the Gregorian calendar, in UTC.
+/// A Gregorian date and time in UTC, to the second.
 package struct CivilTime: Sendable {
     package let daysSince1970: Int64
     package let date: CivilDate

@@ -1,4 +1,4 @@
-/// Percent encoding (RFC 3986, section 2.1), with upper-case digits as SigV4 wants them.
+/// Percent encoding (RFC 3986, section 2.1), with the upper-case digits that SigV4 requires.
 package enum PercentEncoding {
     private static let hexDigits: StaticString = "0123456789ABCDEF"
     fileprivate static let percent = UInt8(ascii: "%")
@@ -31,14 +31,14 @@ package enum PercentEncoding {
 }
 
 extension StringProtocol {
-    /// For a form, or a part of a URL: everything but unreserved characters by its bytes.
+    /// The string encoded for a form or URL component: every byte except unreserved characters is escaped.
     package var percentEncoded: String {
         var text: [UInt8] = []
         for byte in utf8 { PercentEncoding.append(byte, to: &text) }
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// The bytes that a part of a URL stands for. A `%` without two hexadecimal digits stands for itself.
+    /// The decoded bytes of a URL component. A `%` that is not followed by two hexadecimal digits is kept literally.
     package var percentDecoded: [UInt8] {
         var (rest, bytes) = (Array(utf8)[...], [UInt8]())
         while let byte = rest.popFirst() {

@@ -1,6 +1,6 @@
-/// The name of a region. It stands in every ARN and signature, so it keeps to the characters of AWS's own.
+/// Validates region names. They appear in every ARN and signature, so they are limited to the characters that AWS uses
+/// in its own.
 package enum RegionName {
-    /// Whether a region may have that name.
     package static func isValid(_ text: String) -> Bool {
         (1...64).contains(text.utf8.count)
             && text.utf8.allSatisfy { byte in

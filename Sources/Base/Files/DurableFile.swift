@@ -1,127 +1,132 @@
 internal import FoundationEssentials
 package import Glibc
 
-/// A new file that a power cut cannot leave empty or in part: after it, the name leads to the old content, or to all of the new.
+/// Writes a file atomically and durably: after a power failure, the path has either the old content or all of the new.
 ///
-/// The content is written to a draft in the same directory. It gets its name when all of it is on the disk, and then the name is put on the disk, too.
-/// Where the file system can, the draft has no name while it is written (`O_TMPFILE`, open(2)): nothing is left of it when the process ends, or the machine.
-/// Belongs to one thread. Of several writers of one file, the last to publish wins with a whole one.
+/// The content goes to a temporary file in the same directory, which is synced and renamed; then the directory is
+/// synced. If the file system supports it, the temporary file is anonymous while it is written (`O_TMPFILE`, open(2)),
+/// so a process or machine crash leaves nothing behind.
+///
+/// Not thread-safe. With several writers for one path, the last to publish wins, and its file is complete.
 package final class DurableFile {
-    /// The calls that put contents and names on the disk: the seam at which a test sees their order.
-    struct Calls {
+    /// The system calls that make content and names durable. Tests replace them to check their order.
+    struct SystemCalls {
         var synchronize: (CInt) -> CInt = { fsync($0) }
         var rename: (String, String) -> CInt = { Glibc.rename($0, $1) }
     }
 
-    private static let draftSuffix = ".partial"
-    /// A large draft that is read back over a slow network has not changed for hours.
+    private static let temporarySuffix = ".partial"
+    /// The age at which a temporary file counts as abandoned. A large one may stay unmodified for hours while it is
+    /// read back over a slow network.
     private static let secondsUntilAbandoned = 86_400
-    /// `O_TMPFILE`, which Swift does not see.
-    private static let withoutName = 0o20000000 | O_DIRECTORY
+    /// `O_TMPFILE`, which Swift does not import.
+    private static let anonymousFileFlags = 0o20000000 | O_DIRECTORY
 
     private let path: String
     /// Where the content can be read until it is published.
-    package let draftPath: String
-    /// The draft's own name, when it has one.
-    private let draftName: String
+    package let temporaryPath: String
+    /// The temporary file's path in the target directory. It exists only once `hasName` is true.
+    private let temporaryName: String
     private var hasName: Bool
-    /// Of the draft, to set its mode and owner. This object closes it.
+    /// The temporary file's descriptor, for setting its mode and owner. This object closes it.
     package let descriptor: CInt
-    private let calls: Calls
+    private let calls: SystemCalls
     private var isPublished = false
 
-    /// - Parameter mode: By default the file is for its owner alone.
-    package convenience init(path: String, mode: mode_t = 0o600) throws(FileFailure) { try self.init(path: path, mode: mode, calls: Calls()) }
+    /// - Parameter mode: Defaults to owner-only access.
+    package convenience init(path: String, mode: mode_t = 0o600) throws(FileFailure) { try self.init(path: path, mode: mode, calls: SystemCalls()) }
 
-    init(path: String, mode: mode_t, calls: Calls) throws(FileFailure) {
+    init(path: String, mode: mode_t, calls: SystemCalls) throws(FileFailure) {
         self.path = path
         self.calls = calls
-        // No lock keeps a second writer out: some file systems have none, and where SMB has, nobody reads a locked file back.
+        // Writers use random names instead of a lock: some file systems have no locks, and on SMB a locked file cannot
+        // be read back.
         let number = String(UInt64.random(in: .min ... .max), radix: 16)
-        draftName = "\(path)\(Self.draftSuffix)-\(String(repeating: "0", count: Self.digitCount - number.utf8.count))\(number)"
-        let nameless = open(Self.parent(of: path), O_WRONLY | O_CLOEXEC | Self.withoutName, mode)
-        // It gets its name through /proc, which may not be there.
-        if nameless >= 0, access("/proc/self/fd/\(nameless)", F_OK) == 0 {
-            descriptor = nameless
-            draftPath = "/proc/self/fd/\(nameless)"
+        temporaryName = "\(path)\(Self.temporarySuffix)-\(String(repeating: "0", count: Self.digitCount - number.utf8.count))\(number)"
+        let anonymous = open(Self.parent(of: path), O_WRONLY | O_CLOEXEC | Self.anonymousFileFlags, mode)
+        // An anonymous file is linked through /proc, which may not be mounted.
+        if anonymous >= 0, access("/proc/self/fd/\(anonymous)", F_OK) == 0 {
+            descriptor = anonymous
+            temporaryPath = "/proc/self/fd/\(anonymous)"
             hasName = false
         } else {
-            if nameless >= 0 { close(nameless) }
-            let opened = open(draftName, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, mode)
+            if anonymous >= 0 { close(anonymous) }
+            let opened = open(temporaryName, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, mode)
             guard opened >= 0 else { throw FileFailure(operation: .createBeside, path: path, errno: errno) }
             descriptor = opened
-            draftPath = draftName
+            temporaryPath = temporaryName
             hasName = true
         }
         removeAbandoned()
     }
 
-    /// Of the number in a draft's name, which nobody chooses for a file of his own.
+    /// The number of hex digits in a temporary file's name; enough that it cannot match a name that a user chose.
     private static let digitCount = 16
 
-    /// A crash leaves a draft that had a name, and that of a snapshot is large.
+    /// Removes old temporary files left by crashes, which can be large in the case of snapshots.
     private func removeAbandoned() {
         let directory = Self.parent(of: path)
         var own = stat()
         guard fstat(descriptor, &own) == 0, let others = try? FileManager.default.contentsOfDirectory(atPath: directory) else { return }
-        for other in others where Self.isDraft(other, ofFileAt: path) {
+        for other in others where Self.isTemporaryFile(other, ofFileAt: path) {
             var status = stat()
             guard lstat("\(directory)/\(other)", &status) == 0 else { continue }
-            // By the clock of the file system, which may be another machine's.
+            // Compare with the file system's clock, which may be on another machine.
             if status.st_mtim.tv_sec < own.st_mtim.tv_sec - Self.secondsUntilAbandoned { unlink("\(directory)/\(other)") }
         }
     }
 
-    /// Removes the drafts that crashes have left of a file, however young. Only for the file's one writer.
-    package static func removeDrafts(of path: String) throws(FileFailure) {
+    /// Removes all temporary files that crashes have left for `path`, regardless of age. Safe only for the file's sole
+    /// writer.
+    package static func removeTemporaryFiles(of path: String) throws(FileFailure) {
         let directory = parent(of: path)
-        for name in (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? [] where isDraft(name, ofFileAt: path) {
+        for name in (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? [] where isTemporaryFile(name, ofFileAt: path) {
             try remove("\(directory)/\(name)")
         }
     }
 
-    /// Removes what was not published.
+    /// Removes the temporary file unless it was published.
     deinit {
         close(descriptor)
-        if hasName, !isPublished { unlink(draftName) }
+        if hasName, !isPublished { unlink(temporaryName) }
     }
 
     package func write(_ bytes: RawSpan) throws(FileFailure) { try writeAll(bytes, to: descriptor, named: path) }
 
-    /// Puts on the disk what was written so far.
+    /// Syncs everything written so far to disk.
     package func synchronize() throws(FileFailure) {
         guard calls.synchronize(descriptor) == 0 else { throw FileFailure(operation: .synchronize, path: path, errno: errno) }
     }
 
-    /// Lets whoever reads the file next read the disk, not the memory that still holds what was written. A wish: the system may decline.
+    /// Asks the kernel to drop cached pages, so that the next read comes from the disk. The kernel may ignore this.
     package func dropCache() { posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED) }
 
-    /// Gives the file its name, in place of an older file of that name.
+    /// Renames the file into place, replacing any existing file.
     ///
-    /// - Throws: ``FileFailure``. When only the directory could not be synchronised, the file has its name.
+    /// - Throws: ``FileFailure``. If only the directory sync failed, the file is already in place.
     package func publish() throws(FileFailure) {
-        try finishDraft()
-        guard calls.rename(draftName, path) == 0 else { throw FileFailure(operation: .rename, path: path, errno: errno) }
+        try linkAndSynchronize()
+        guard calls.rename(temporaryName, path) == 0 else { throw FileFailure(operation: .rename, path: path, errno: errno) }
         isPublished = true
         try Self.synchronize(Self.parent(of: path), calls)
     }
 
-    /// Gives the file its name, unless there is a file of that name.
+    /// Moves the file into place unless the path already exists.
     ///
-    /// - Returns: Whether it got it. After an error it has none.
+    /// - Returns: Whether the file was published. After an error it is not.
     package func publishIfNew() throws(FileFailure) -> Bool {
-        try finishDraft()
-        guard link(draftName, path) == 0 else {
+        try linkAndSynchronize()
+        guard link(temporaryName, path) == 0 else {
             guard errno != EEXIST, access(path, F_OK) != 0 else { return false }
-            // A file system without links: somebody else may come in between.
-            guard calls.rename(draftName, path) == 0 else { throw FileFailure(operation: .rename, path: path, errno: errno) }
-            return try keepNewName()
+            // The file system has no hard links. Fall back to a rename, which can race with another writer.
+            guard calls.rename(temporaryName, path) == 0 else { throw FileFailure(operation: .rename, path: path, errno: errno) }
+            return try syncNewName()
         }
-        unlink(draftName)
-        return try keepNewName()
+        unlink(temporaryName)
+        return try syncNewName()
     }
 
-    private func keepNewName() throws(FileFailure) -> Bool {
+    private func syncNewName() throws(FileFailure) -> Bool {
         isPublished = true
         do throws(FileFailure) {
             try Self.synchronize(Self.parent(of: path), calls)
@@ -132,10 +137,10 @@ package final class DurableFile {
         return true
     }
 
-    /// Gives the draft a name and puts it on the disk, in this order: btrfs may write nothing of a file that has no name.
-    private func finishDraft() throws(FileFailure) {
+    /// Links the temporary file and then syncs it. The order matters, since btrfs may not write out an anonymous file.
+    private func linkAndSynchronize() throws(FileFailure) {
         if !hasName {
-            guard linkat(AT_FDCWD, draftPath, AT_FDCWD, draftName, AT_SYMLINK_FOLLOW) == 0 else {
+            guard linkat(AT_FDCWD, temporaryPath, AT_FDCWD, temporaryName, AT_SYMLINK_FOLLOW) == 0 else {
                 throw FileFailure(operation: .createBeside, path: path, errno: errno)
             }
             hasName = true
@@ -145,19 +150,20 @@ package final class DurableFile {
 }
 
 extension DurableFile {
-    /// The name of the file that a draft was to become; nil for what is no draft.
-    package static func file(ofDraft name: String) -> String? {
+    /// Returns the final name that a temporary file was meant to get, or nil if `name` is not a temporary file's.
+    package static func targetName(ofTemporary name: String) -> String? {
         let number = name.suffix(1 + digitCount)
         let isNumbered = number.first == "-" && UInt64(number.dropFirst(), radix: 16) != nil
-        // The first release gave no numbers.
-        let draft = isNumbered ? name.dropLast(number.count) : Substring(name)
-        return draft.hasSuffix(draftSuffix) ? String(draft.dropLast(draftSuffix.count)) : nil
+        // Temporary files of the first release have no number.
+        let stem = isNumbered ? name.dropLast(number.count) : Substring(name)
+        return stem.hasSuffix(temporarySuffix) ? String(stem.dropLast(temporarySuffix.count)) : nil
     }
 
-    /// Whether a name in the directory of a file is that of one of its drafts. A path like "/" names no file, so nothing is a draft of it.
-    static func isDraft(_ name: String, ofFileAt path: String) -> Bool {
-        guard let file = path.split(separator: "/").last, let drafted = Self.file(ofDraft: name) else { return false }
-        return drafted == file
+    /// Whether the directory entry `name` is a temporary file for `path`. Always false for a path like "/", which names
+    /// no file.
+    static func isTemporaryFile(_ name: String, ofFileAt path: String) -> Bool {
+        guard let file = path.split(separator: "/").last, let target = Self.targetName(ofTemporary: name) else { return false }
+        return target == file
     }
 
     /// Writes a whole file.
@@ -167,13 +173,13 @@ extension DurableFile {
         try file.publish()
     }
 
-    /// Gives a file that is on the disk another name in its directory.
+    /// Durably renames an already synced file within its directory.
     package static func rename(_ path: String, to newPath: String) throws(FileFailure) {
         guard Glibc.rename(path, newPath) == 0 else { throw FileFailure(operation: .rename, path: path, errno: errno) }
         try synchronize(parent(of: newPath))
     }
 
-    /// Does nothing where there is no file.
+    /// Durably removes a file. Does nothing if it does not exist.
     package static func remove(_ path: String) throws(FileFailure) {
         guard unlink(path) == 0 else {
             guard errno == ENOENT else { throw FileFailure(operation: .remove, path: path, errno: errno) }
@@ -182,9 +188,9 @@ extension DurableFile {
         try synchronize(parent(of: path))
     }
 
-    /// Makes a directory for its owner alone.
+    /// Durably creates a directory with owner-only access.
     ///
-    /// - Returns: False where there is something of that name already.
+    /// - Returns: False if the path already exists.
     @discardableResult
     package static func makeDirectory(_ path: String) throws(FileFailure) -> Bool {
         guard mkdir(path, 0o700) == 0 else {
@@ -205,17 +211,17 @@ extension DurableFile {
         return slash == path.startIndex ? "/" : String(path[..<slash])
     }
 
-    /// Puts the names in a directory on the disk.
-    private static func synchronize(_ directory: String, _ calls: Calls = Calls()) throws(FileFailure) {
+    /// Syncs a directory's entries to disk.
+    private static func synchronize(_ directory: String, _ calls: SystemCalls = SystemCalls()) throws(FileFailure) {
         let descriptor = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard descriptor >= 0 else { throw FileFailure(operation: .open, path: directory, errno: errno) }
         defer { close(descriptor) }
-        // Some file systems cannot do it for a directory, and say so with EINVAL.
+        // Some file systems cannot sync a directory, and return EINVAL.
         guard calls.synchronize(descriptor) == 0 || errno == EINVAL else { throw FileFailure(operation: .synchronize, path: directory, errno: errno) }
     }
 }
 
-/// - Parameter path: For the error.
+/// - Parameter path: Used in error messages.
 package func writeAll(_ bytes: RawSpan, to descriptor: CInt, named path: String) throws(FileFailure) {
     try bytes.withUnsafeBytes { (bytes) throws(FileFailure) in
         var done = 0

@@ -1,6 +1,6 @@
 internal import Glibc
 
-/// A failed call of the operating system on a file.
+/// A failed system call on a file.
 package struct FileFailure: Error, Equatable, CustomStringConvertible {
     package enum Operation: String, Sendable {
         case read, create, createBeside = "create a file beside", open, inspect, write, synchronize, rename, remove

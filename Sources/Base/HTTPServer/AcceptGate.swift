@@ -1,14 +1,15 @@
 internal import NIOCore
 
-/// Stops accepting while refused connections wait to be closed, so that a flood cannot take every file descriptor of the process.
+/// Stops accepting connections while refused ones are waiting to be closed, so that a flood cannot exhaust the
+/// process's file descriptors.
 ///
-/// A connection beyond the limits is closed by its own event loop, and holds a descriptor until that loop finds the time. Stands in the
-/// pipeline of a server's channel, and is confined to that channel's event loop.
+/// A connection over the limit is closed by its own event loop, and holds a descriptor until that loop gets to it. This
+/// handler sits in the server channel's pipeline and is confined to that channel's event loop.
 final class AcceptGate: ChannelDuplexHandler {
     typealias InboundIn = any Channel
     typealias OutboundIn = Never
 
-    /// How many sockets may be open besides the connections that the server takes. One more read of the channel can add three.
+    /// Maximum open sockets beyond the server's connection limit. One more read of the channel can add three more.
     static let refusedMax = 4
 
     private let openMax: Int
@@ -16,7 +17,7 @@ final class AcceptGate: ChannelDuplexHandler {
     private var isReadSuppressed = false
     private var context: ChannelHandlerContext?
 
-    /// - Parameter connectionsMax: How many connections the server takes.
+    /// - Parameter connectionsMax: The server's connection limit.
     init(connectionsMax: Int) { openMax = connectionsMax + Self.refusedMax }
 
     func handlerAdded(context: ChannelHandlerContext) { self.context = context }
@@ -24,7 +25,7 @@ final class AcceptGate: ChannelDuplexHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         openCount += 1
-        unwrapInboundIn(data).closeFuture.hop(to: context.eventLoop).assumeIsolated().whenComplete { _ in self.oneClosed() }
+        unwrapInboundIn(data).closeFuture.hop(to: context.eventLoop).assumeIsolated().whenComplete { _ in self.connectionClosed() }
         context.fireChannelRead(data)
     }
 
@@ -32,9 +33,9 @@ final class AcceptGate: ChannelDuplexHandler {
         if openCount < openMax { context.read() } else { isReadSuppressed = true }
     }
 
-    private func oneClosed() {
+    private func connectionClosed() {
         openCount -= 1
-        // One read takes several connections, so the count can be above the limit still.
+        // One read accepts several connections, so the count may still be above the limit.
         guard isReadSuppressed, openCount < openMax else { return }
         isReadSuppressed = false
         context?.read()

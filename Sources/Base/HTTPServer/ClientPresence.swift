@@ -1,47 +1,49 @@
 internal import Synchronization
 
-/// Whether the client of a connection is still there, for requests that wait. One for each connection; safe from any thread.
+/// Tells waiting requests when their client disconnects. One per connection; thread-safe.
 ///
-/// A client has gone when its connection is closed, and also when it has only ended its own direction: until something is written, TCP shows
-/// the two in the same way. Answers are still sent to it.
+/// A half-close also counts as a disconnect, because TCP cannot distinguish it from a full close until something is
+/// written. Responses are still sent in that case.
 package final class ClientPresence: Sendable {
-    /// One wish to be told.
+    /// A registered disconnect callback.
     package struct Watch: Sendable {
         fileprivate let client: ClientPresence
-        fileprivate let number: UInt64
+        fileprivate let id: UInt64
 
-        /// Ends the watch. A connection outlives its requests, and would collect their watches.
+        /// Unregisters the callback. Needed because a connection outlives its requests and would accumulate their
+        /// callbacks.
         package func cancel() {
-            // What the closure holds is released outside the lock.
-            _ = client.state.withLock { $0.watchers.removeValue(forKey: number) }
+            // The closure's captures are released outside the lock.
+            _ = client.state.withLock { $0.watchers.removeValue(forKey: id) }
         }
     }
 
     private struct State {
-        var isGone = false
-        var lastNumber: UInt64 = 0
+        var isDisconnected = false
+        var lastWatchID: UInt64 = 0
         var watchers: [UInt64: @Sendable () -> Void] = [:]
-        /// The connection is closed after the answers that it is owed.
+        /// Whether the connection will close once its pending responses are sent.
         var isDraining = false
         var interruptLongPoll: (@Sendable () -> Void)?
     }
 
     private let state = Mutex(State())
-    private let noteLongPoll: @Sendable () -> Void
+    private let onLongPoll: @Sendable () -> Void
 
-    /// - Parameter noteLongPoll: Tells the server that the connection has long polls.
-    package init(noteLongPoll: @escaping @Sendable () -> Void = {}) { self.noteLongPoll = noteLongPoll }
+    /// - Parameter onLongPoll: Notifies the server that this connection is used for long polls.
+    package init(onLongPoll: @escaping @Sendable () -> Void = {}) { self.onLongPoll = onLongPoll }
 
-    /// Begins a request that waits for minutes. On the connection's event loop.
+    /// Starts a long poll, a request that may wait for minutes. Call on the connection's event loop.
     ///
-    /// - Parameter interrupt: Called when the client has gone, or the server wants to close the connection; perhaps before this returns.
-    /// - Returns: False if the connection has one already.
+    /// - Parameter interrupt: Called when the client disconnects or the server wants to close the connection, possibly
+    ///   before this returns.
+    /// - Returns: False if the connection already has a long poll.
     package func beginLongPoll(_ interrupt: @escaping @Sendable () -> Void) -> Bool {
         guard state.withLock({ $0.interruptLongPoll == nil }) else { return false }
-        noteLongPoll()
+        onLongPoll()
         let isEnding = state.withLock { state in
             state.interruptLongPoll = interrupt
-            return state.isGone || state.isDraining
+            return state.isDisconnected || state.isDraining
         }
         if isEnding { interrupt() }
         return true
@@ -57,23 +59,24 @@ package final class ClientPresence: Sendable {
         interrupt?()
     }
 
-    /// Calls `tell` once: on the connection's event loop when the client goes, or before returning if it has gone already.
-    package func whenGone(_ tell: @escaping @Sendable () -> Void) -> Watch {
-        let (number, isGone) = state.withLock { state in
-            state.lastNumber += 1
-            if !state.isGone { state.watchers[state.lastNumber] = tell }
-            return (state.lastNumber, state.isGone)
+    /// Calls `handler` once: on the connection's event loop when the client disconnects, or before returning if it
+    /// already has.
+    package func onDisconnect(_ handler: @escaping @Sendable () -> Void) -> Watch {
+        let (watchID, isDisconnected) = state.withLock { state in
+            state.lastWatchID += 1
+            if !state.isDisconnected { state.watchers[state.lastWatchID] = handler }
+            return (state.lastWatchID, state.isDisconnected)
         }
-        if isGone { tell() }
-        return Watch(client: self, number: number)
+        if isDisconnected { handler() }
+        return Watch(client: self, id: watchID)
     }
 
-    func leave() {
+    func markDisconnected() {
         let watchers = state.withLock { state in
-            defer { (state.isGone, state.watchers) = (true, [:]) }
+            defer { (state.isDisconnected, state.watchers) = (true, [:]) }
             return state.watchers
         }
-        for tell in watchers.values { tell() }
+        for handler in watchers.values { handler() }
         drain()
     }
 }

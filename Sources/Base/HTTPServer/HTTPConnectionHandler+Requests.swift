@@ -127,7 +127,7 @@ extension HTTPConnectionHandler {
     /// Counts requests of strangers in a row. Beyond the limit each is answered with a throttling, and the connection rests for a while:
     /// guessing costs the guesser time and us next to nothing (threat model N16).
     private func slowed(_ response: HTTPResponse, of id: RequestID) -> HTTPResponse {
-        guard response.isFromStranger else {
+        guard response.isUnauthenticated else {
             // A refusal tells nothing of whom it was for: some are given before anybody is known.
             if response.status < 400 { strangersInARow = 0 }
             return response
@@ -154,7 +154,7 @@ extension HTTPConnectionHandler {
             } else {
                 slots.append(Slot(id: slot.id, closes: slot.closes, isHead: slot.isHead, response: response))
             }
-        case .later, .after, .behind: deliver(answer, to: keepPlace(slot))
+        case .later, .after, .resumeAfter: deliver(answer, to: keepPlace(slot))
         }
     }
 
@@ -166,7 +166,7 @@ extension HTTPConnectionHandler {
             future.hop(to: context.eventLoop).assumeIsolated().whenComplete { self.complete(number, with: $0) }
         case .after(let event, let make):
             event.assumeIsolated().whenComplete { self.complete(number, with: .success(make((try? $0.get()) ?? false))) }
-        case .behind(let event, let next): event.assumeIsolated().whenComplete { self.deliver(next($0.failure), to: number) }
+        case .resumeAfter(let event, let next): event.assumeIsolated().whenComplete { self.deliver(next($0.failure), to: number) }
         }
     }
 
@@ -246,6 +246,6 @@ extension HTTPConnectionHandler {
         pendingOutput = nil
         upload = nil
         if !isParsing { input.removeAll() }
-        client.leave()
+        client.markDisconnected()
     }
 }

@@ -2,7 +2,7 @@ internal import Crypto
 internal import Encodings
 internal import NIOCore
 
-/// The way in for a body that is too long for the input buffer.
+/// Receives request bodies that are too large for the input buffer.
 extension HTTPConnectionHandler {
     /// A request whose body is an ``Upload``.
     struct UploadingRequest {
@@ -11,10 +11,11 @@ extension HTTPConnectionHandler {
         let body: Upload
     }
 
-    /// Sent through the pipeline, from any thread, when another connection has taken this one's part of a budget.
+    /// Sent through the pipeline, from any thread, when another connection has evicted this connection's share of a
+    /// budget.
     struct Evicted: Sendable {}
 
-    /// Goes on with a request whose head the parser has read.
+    /// Starts receiving the body of a request whose head has been parsed.
     func beginUpload(head: UnsafeRawBufferPointer, bodyByteCount: Int) {
         let id = ids.next()
         let request = HTTPRequest(
@@ -25,7 +26,7 @@ extension HTTPConnectionHandler {
         upload = UploadingRequest(id: id, head: SecretBytes(copying: head), body: body)
     }
 
-    /// Lets the responder answer a request whose body is complete.
+    /// Passes a request to the responder once its body is complete.
     func finishUpload(_ upload: UploadingRequest) {
         self.upload = nil
         var layout = parser.layout
@@ -38,8 +39,8 @@ extension HTTPConnectionHandler {
         }
     }
 
-    /// Frees the memory that a budget has given to others.
-    func evicted() {
+    /// Frees memory that a budget has reassigned to other connections.
+    func handleEviction() {
         upload?.body.dropIfEvicted()
         guard !isParsing, input.share.isEvicted else { return }
         refuseForLackOfMemory()

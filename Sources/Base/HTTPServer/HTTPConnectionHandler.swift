@@ -163,13 +163,13 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
         case ChannelEvent.inputClosed:
             isInputEnded = true
             if phase != .lingering { resume() } else if isOutputEnded { close() }
-            client.leave()
+            client.markDisconnected()
         case is RetireConnectionEvent: isRetiring = true
         case is ChannelShouldQuiesceEvent:
             isDraining = true
             client.drain()
             settle()
-        case is Evicted: evicted()
+        case is Evicted: handleEviction()
         case TLSUserEvent.handshakeCompleted:
             isHandshaking = false
             handshakeCompleted()

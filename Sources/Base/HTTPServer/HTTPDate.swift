@@ -1,6 +1,7 @@
 internal import Encodings
 
-/// The text of the `Date` header (RFC 9110, section 5.6.7: `Sun, 06 Nov 1994 08:49:37 GMT`), made once per second.
+/// The value of the `Date` header (RFC 9110, section 5.6.7: `Sun, 06 Nov 1994 08:49:37 GMT`), formatted at most once
+/// per second.
 package struct HTTPDate: Sendable {
     /// Length of the text, in bytes.
     static let byteCount = 29
@@ -12,7 +13,7 @@ package struct HTTPDate: Sendable {
 
     package init() {}
 
-    /// Lends the text for a second since 1970, UTC.
+    /// Calls `body` with the text for a Unix time in seconds.
     package mutating func withText<Result>(at second: Int64, _ body: (UnsafeRawBufferPointer) -> Result) -> Result {
         if second != self.second {
             self.second = second

@@ -1,7 +1,7 @@
 package import NIOCore
 internal import TLS
 
-/// A header field of an answer.
+/// A response header field.
 package struct HTTPHeader: Sendable {
     package var name: String
     package var value: String
@@ -12,26 +12,26 @@ package struct HTTPHeader: Sendable {
     }
 }
 
-/// One answer. `Date`, `Content-Length`, `Connection` and `x-amzn-RequestId` are added by the connection.
+/// An HTTP response. The connection adds `Date`, `Content-Length`, `Connection` and `x-amzn-RequestId`.
 package struct HTTPResponse: Sendable {
     /// The content type of AWS JSON 1.1.
     package static let awsJSON = "application/x-amz-json-1.1"
 
     package var status: UInt16
     package var contentType: String
-    /// Further headers. One with a control character turns the answer into a 500 (no response splitting).
+    /// Additional headers. A control character in one turns the response into a 500, to prevent response splitting.
     package var headers: [HTTPHeader]
     package var body: ByteBuffer
-    /// Whether the connection zeroes the content once it is written. Then nobody else may use that memory; other content may be shared.
+    /// Whether the connection zeroes the body after writing it. If so, the body's memory must not be shared.
     package var holdsSecrets: Bool
-    /// Whether the connection ends after this answer.
+    /// Whether the connection closes after this response.
     package var closesConnection: Bool
-    /// Whether the caller could not be told from a stranger. A connection that brings many such requests in a row is slowed down.
-    package var isFromStranger: Bool
+    /// Whether the request was unauthenticated. A connection that sends many such requests in a row is throttled.
+    package var isUnauthenticated: Bool
 
     package init(
         status: UInt16, contentType: String = HTTPResponse.awsJSON, headers: [HTTPHeader] = [], body: ByteBuffer = ByteBuffer(),
-        holdsSecrets: Bool = true, closesConnection: Bool = false, isFromStranger: Bool = false
+        holdsSecrets: Bool = true, closesConnection: Bool = false, isUnauthenticated: Bool = false
     ) {
         self.status = status
         self.contentType = contentType
@@ -39,10 +39,10 @@ package struct HTTPResponse: Sendable {
         self.body = body
         self.holdsSecrets = holdsSecrets
         self.closesConnection = closesConnection
-        self.isFromStranger = isFromStranger
+        self.isUnauthenticated = isUnauthenticated
     }
 
-    /// Zeroes the content, where it holds secrets.
+    /// Zeroes the body if it holds secrets.
     package func wipe() {
         if holdsSecrets { body.wipe() }
     }

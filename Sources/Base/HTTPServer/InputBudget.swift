@@ -1,45 +1,45 @@
 internal import Synchronization
 
-/// How much memory all connections of a server may hold for requests that are not complete. Safe from any thread.
+/// Limits the memory that all of a server's connections may hold for incomplete requests. Thread-safe.
 ///
-/// A signature covers the body, so nobody knows whose request it is before its last byte, and neither an address nor an access key id proves
-/// anything. Instead, a full budget evicts the requests that began first: whoever holds memory by not finishing loses it to whoever finishes.
-/// Requests that arrive in one read need no memory of it.
+/// A signature covers the body, so the caller is unknown until the last byte, and neither an address nor an access key
+/// ID proves anything. A full budget therefore evicts the oldest requests: clients that hold memory by stalling lose it
+/// to clients that finish. Requests that arrive in a single read do not use the budget.
 final class InputBudget: Sendable {
     /// What a request may do when the budget is full.
     enum Priority {
-        /// Evicts nobody.
+        /// Never evicts other requests.
         case low
-        /// Evicts those that began before it.
+        /// Evicts requests that started earlier.
         case normal
-        /// Evicts anybody who can be evicted.
+        /// Evicts any evictable request.
         case high
     }
 
     private struct Holder {
         var byteCount: Int
-        /// Counts up: the lowest began first.
-        var turn: UInt64
-        /// Nil for one that cannot be evicted.
+        /// Increases with start time, so the lowest is the oldest.
+        var sequenceNumber: UInt64
+        /// Nil if the holder cannot be evicted.
         var evict: (@Sendable () -> Void)?
     }
 
     private struct State {
         var holders: [ObjectIdentifier: Holder] = [:]
         var used = 0
-        var lastTurn: UInt64 = 0
+        var lastSequenceNumber: UInt64 = 0
 
-        mutating func nextTurn() -> UInt64 {
-            lastTurn += 1
-            return lastTurn
+        mutating func nextSequenceNumber() -> UInt64 {
+            lastSequenceNumber += 1
+            return lastSequenceNumber
         }
 
-        /// Takes at least `byteCount` bytes from the oldest holders, or nothing from anybody.
+        /// Frees at least `byteCount` bytes by evicting the oldest holders, or else evicts none.
         ///
-        /// - Returns: Those who must be told; nil if they would not have enough.
-        mutating func evict(_ byteCount: Int, before turn: UInt64) -> [@Sendable () -> Void]? {
+        /// - Returns: The eviction callbacks to call, or nil if not enough memory can be freed.
+        mutating func evict(_ byteCount: Int, before cutoff: UInt64) -> [@Sendable () -> Void]? {
             var (victims, freed) = ([ObjectIdentifier](), 0)
-            for (id, holder) in holders.filter({ $0.value.turn < turn && $0.value.evict != nil }).sorted(by: { $0.value.turn < $1.value.turn }) {
+            for (id, holder) in holders.filter({ $0.value.sequenceNumber < cutoff && $0.value.evict != nil }).sorted(by: { $0.value.sequenceNumber < $1.value.sequenceNumber }) {
                 guard freed < byteCount else { break }
                 victims.append(id)
                 freed += holder.byteCount
@@ -55,59 +55,59 @@ final class InputBudget: Sendable {
 
     init(byteCountMax: Int) { self.byteCountMax = byteCountMax }
 
-    /// How many bytes are in use.
     var usedByteCount: Int { state.withLock { $0.used } }
 
-    /// The part of the budget that one buffer holds. For one thread at a time.
+    /// The part of the budget that one buffer holds. Use from one thread at a time.
     final class Share {
-        /// Called on any thread when the share was taken away; its memory must be freed then. Without it the share cannot be evicted.
+        /// Called on any thread after the share is evicted; the owner must then free its memory. If nil, the share
+        /// cannot be evicted.
         var whenEvicted: (@Sendable () -> Void)?
         private let budget: InputBudget
         private let priority: Priority
-        /// Whether it believes that it holds something.
+        /// Whether this share has acquired memory and not released it. Stays true after an eviction.
         private var isHolding = false
 
         init(of budget: InputBudget, priority: Priority = .normal) { (self.budget, self.priority) = (budget, priority) }
 
-        deinit { giveBack() }
+        deinit { release() }
 
         private var id: ObjectIdentifier { ObjectIdentifier(self) }
 
         var isEvicted: Bool { isHolding && budget.state.withLock { $0.holders[id] == nil } }
 
-        /// - Returns: False if there is no room, or the share was evicted; it stays as it is then.
+        /// - Returns: False, leaving the share unchanged, if there is no room or the share was evicted.
         func resize(to byteCount: Int) -> Bool {
             let evicted = budget.state.withLock { state -> [@Sendable () -> Void]? in
                 let old = state.holders[id]
                 guard old != nil || !isHolding else { return nil }
-                let (turn, growth) = (old?.turn ?? state.nextTurn(), byteCount - (old?.byteCount ?? 0))
-                let lacking = growth - (budget.byteCountMax - state.used)
+                let (order, growth) = (old?.sequenceNumber ?? state.nextSequenceNumber(), byteCount - (old?.byteCount ?? 0))
+                let shortfall = growth - (budget.byteCountMax - state.used)
                 var evicted: [@Sendable () -> Void] = []
-                if lacking > 0 {
-                    guard priority != .low, let victims = state.evict(lacking, before: priority == .high ? .max : turn) else { return nil }
+                if shortfall > 0 {
+                    guard priority != .low, let victims = state.evict(shortfall, before: priority == .high ? .max : order) else { return nil }
                     evicted = victims
                 }
                 state.used += growth
-                state.holders[id] = Holder(byteCount: byteCount, turn: turn, evict: whenEvicted)
+                state.holders[id] = Holder(byteCount: byteCount, sequenceNumber: order, evict: whenEvicted)
                 return evicted
             }
             guard let evicted else { return false }
             isHolding = true
-            for tell in evicted { tell() }
+            for notify in evicted { notify() }
             return true
         }
 
-        /// Counts as begun now: the memory serves the next request.
+        /// Resets the share's age when its memory is reused for the next request.
         func renew() {
             budget.state.withLock { state in
-                let turn = state.nextTurn()
-                state.holders[id]?.turn = turn
+                let order = state.nextSequenceNumber()
+                state.holders[id]?.sequenceNumber = order
             }
         }
 
-        /// Ends the time in which it can be evicted.
+        /// Protects the share from eviction from now on.
         ///
-        /// - Returns: False if it was evicted before.
+        /// - Returns: False if it was already evicted.
         func pin() -> Bool {
             budget.state.withLock { state in
                 state.holders[id]?.evict = nil
@@ -115,7 +115,7 @@ final class InputBudget: Sendable {
             }
         }
 
-        func giveBack() {
+        func release() {
             guard isHolding else { return }
             isHolding = false
             budget.state.withLock { state in

@@ -63,7 +63,7 @@ struct InputBuffer: ~Copyable {
 
     /// Drops and wipes everything.
     mutating func removeAll() {
-        share.giveBack()
+        share.release()
         Self.release(storage)
         storage = UnsafeMutableRawBufferPointer(start: nil, count: 0)
         (start, end) = (0, 0)

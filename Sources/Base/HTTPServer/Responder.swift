@@ -1,6 +1,7 @@
 package import NIOCore
 
-/// What makes answers out of requests. The server speaks HTTP only: all that it says, errors included, is worded here.
+/// Produces responses for requests. The server handles only the HTTP protocol; all response content, including errors,
+/// comes from here.
 package protocol Responder: Sendable {
     /// Answers one request.
     ///
@@ -10,15 +11,16 @@ package protocol Responder: Sendable {
     /// - Parameter request: Valid during the call only; its bytes are wiped afterwards.
     func respond(to request: borrowing HTTPRequest, on eventLoop: any EventLoop) -> Answer
 
-    /// Words what the server has to say by itself.
+    /// Builds the response for a failure that the server itself detected.
     func response(to failure: HTTPFailure) -> HTTPResponse
 
-    /// Whether a request may have a body above ``HTTPLimits/bodyBytesMax``, which becomes an ``Upload``. Asked about such bodies alone.
+    /// Whether a request may have a body larger than ``HTTPLimits/bodyBytesMax``, which becomes an ``Upload``. Called
+    /// only for such bodies.
     ///
-    /// - Parameter path: As it was received, percent-encoded.
+    /// - Parameter path: The path as received, still percent-encoded.
     func takesUpload(at path: RawSpan) -> Bool
 
-    /// Asked when the head of an ``Upload`` has arrived.
+    /// Called when the head of an ``Upload`` has arrived.
     ///
     /// - Returns: A reservation, which gives the body priority for memory and lives as long as the body; nil for none.
     func reserveUpload(_ head: borrowing HTTPRequest, bodyByteCount: Int) -> (any Sendable)?
@@ -28,31 +30,32 @@ extension Responder {
     package func reserveUpload(_ head: borrowing HTTPRequest, bodyByteCount: Int) -> (any Sendable)? { nil }
 }
 
-/// An answer, or the promise of one.
+/// A response that is available now or later.
 package enum Answer: Sendable {
-    /// Ready: written before the responder's caller returns to its event loop.
+    /// Available immediately, and written before control returns to the event loop.
     case now(HTTPResponse)
-    /// Ready later, on any event loop. A failure becomes a 500 that says nothing about the reason.
+    /// Available later, from any event loop. A failure becomes a 500 that does not reveal the reason.
     case later(EventLoopFuture<HTTPResponse>)
-    /// Made when something that many answers wait for has ended, well or not, on the request's event loop. So none needs a future of its own.
+    /// Built on the request's event loop when a shared future completes, successfully or not. Saves each response a
+    /// future of its own.
     case after(EventLoopFuture<Bool>, @Sendable (_ isDone: Bool) -> HTTPResponse)
-    /// The same for an event behind which the responder goes on, and may have to wait again.
-    case behind(EventLoopFuture<Void>, @Sendable (_ failure: (any Error)?) -> Answer)
+    /// Like `after`, but the responder resumes when the future completes, and may have to wait again.
+    case resumeAfter(EventLoopFuture<Void>, @Sendable (_ failure: (any Error)?) -> Answer)
 }
 
 extension Result<Void, any Error> {
-    /// For ``Answer/behind(_:_:)``.
+    /// The error, if any, to pass to ``Answer/resumeAfter(_:_:)``.
     package var failure: (any Error)? { if case .failure(let error) = self { error } else { nil } }
 }
 
-/// Why the server answers in place of its responder.
+/// A failure for which the server sends its own response instead of the responder's.
 package enum HTTPFailure: Sendable {
-    /// What arrived is no request that the server takes. The connection ends.
+    /// The input is not an acceptable request. The connection is closed.
     case refused(HTTPRefusal)
-    /// There is no memory for a request that has not arrived as a whole. The connection ends.
+    /// There is no memory to buffer an incomplete request. The connection is closed.
     case overloaded
-    /// The connection has brought too many requests of strangers in a row. The answer that is replaced has been wiped.
+    /// The connection has sent too many unauthenticated requests in a row. The replaced response has been wiped.
     case throttled(inPlaceOf: HTTPResponse, id: RequestID)
-    /// The promise of an answer was broken, or the answer cannot be sent as it is.
+    /// The response's future failed, or the response is not valid to send.
     case internalFailure
 }

@@ -1,10 +1,11 @@
 internal import NIOCore
 
 extension SocketAddress {
-    /// What `ipAddress` says. That takes a hundredth of a read's time, because the C library writes it with `sprintf`.
+    /// A faster equivalent of `ipAddress`, which costs 1% of a read request because the C library formats it with
+    /// `sprintf`.
     package var addressText: String? {
         guard case .v4(let peer) = self else { return ipAddress }
-        // Behind family and port: ip(7).
+        // The address follows the family and the port; see ip(7).
         let address = withUnsafeBytes(of: peer.address) { UInt32(bigEndian: $0.loadUnaligned(fromByteOffset: 4, as: UInt32.self)) }
         return String(unsafeUninitializedCapacity: 15) { text in
             var count = 0

@@ -1,27 +1,30 @@
 internal import Crypto
 internal import Glibc
 
-/// A body above ``HTTPLimits/bodyBytesMax``, such as a function's code. It is hashed as it arrives, and never copied.
+/// A request body larger than ``HTTPLimits/bodyBytesMax``, such as a function's code. It is hashed as it arrives and
+/// never copied.
 ///
-/// When the budget has no room for it, its bytes are dropped and the hashing goes on. The signature can still be checked then, and the retry of a
-/// request that was signed can be recognized by its head: see ``DroppedUploads``.
+/// If the budget has no room, the bytes are dropped but hashing continues. The signature can then still be checked, and
+/// the retry of a validly signed request can be recognized by its head; see ``DroppedUploads``.
 ///
-/// Sendable: one party uses it at a time. That is the connection until the body is complete, and then whoever the responder hands it to.
+/// Sendable: it has one user at a time, first the connection and, once the body is complete, whatever code the
+/// responder passes it to.
 package final class Upload: @unchecked Sendable {
-    /// Memory is taken in such steps: a multiple of every page size.
+    /// Memory is committed in increments of this size, a multiple of every page size.
     private static let stepByteCount = 256 << 10
 
     package let byteCount: Int
     /// See ``Responder/reserveUpload(_:bodyByteCount:)``.
     package internal(set) var reservation: (any Sendable)?
     private let share: InputBudget.Share
-    /// Addresses for the whole body, of which only the first `capacity` bytes are backed by memory. Nil once the bytes are dropped.
+    /// Address space reserved for the whole body; only the first `capacity` bytes are backed by memory. Nil once the
+    /// bytes are dropped.
     private var start: UnsafeMutableRawPointer?
     private var capacity = 0
     private var receivedByteCount = 0
     private var hasher = SHA256Hasher()
 
-    /// - Parameter whenEvicted: Nil for a body with a reservation, which evicts others and is not evicted.
+    /// - Parameter whenEvicted: Nil for a body with a reservation, which evicts others and cannot be evicted.
     init(byteCount: Int, budget: InputBudget, whenEvicted: (@Sendable () -> Void)?) {
         self.byteCount = byteCount
         share = InputBudget.Share(of: budget, priority: whenEvicted == nil ? .high : .low)
@@ -35,9 +38,9 @@ package final class Upload: @unchecked Sendable {
     var isComplete: Bool { receivedByteCount == byteCount }
     package var isDropped: Bool { start == nil }
 
-    /// Takes as many bytes as belong to the body; the caller wipes the original.
+    /// Appends the bytes that belong to the body. The caller wipes the source.
     ///
-    /// - Returns: How many that are.
+    /// - Returns: The number of bytes consumed.
     func append(_ bytes: UnsafeRawBufferPointer) -> Int {
         let added = UnsafeRawBufferPointer(rebasing: bytes.prefix(byteCount - receivedByteCount))
         hasher.update(added.bytes)
@@ -54,9 +57,9 @@ package final class Upload: @unchecked Sendable {
         capacity = grown
     }
 
-    /// Ends the receiving. The body keeps its part of the budget for as long as it exists.
+    /// Finishes receiving. The body keeps its share of the budget for as long as it exists.
     ///
-    /// - Returns: Its SHA-256.
+    /// - Returns: The body's SHA-256.
     func finish() -> Digest {
         if !share.pin() { drop() }
         return hasher.finalize()
@@ -66,13 +69,14 @@ package final class Upload: @unchecked Sendable {
         if share.isEvicted { drop() }
     }
 
-    /// Lends the complete body, which may be changed in place. Empty if it was dropped.
+    /// Calls `body` with the complete, mutable bytes, or an empty buffer if they were dropped.
     package func withBytes<Result, Failure: Error>(_ body: (UnsafeMutableRawBufferPointer) throws(Failure) -> Result) throws(Failure) -> Result {
         defer { withExtendedLifetime(self) {} }
         return try body(UnsafeMutableRawBufferPointer(start: start, count: isDropped ? 0 : byteCount))
     }
 
-    /// Wipes what lies behind the first `count` bytes of the complete body, and returns its memory to the system.
+    /// Wipes the complete body's memory beyond the first `count` bytes, in whole increments, and returns it to the
+    /// system.
     package func discard(after count: Int) {
         let kept = (count / Self.stepByteCount + 1) * Self.stepByteCount
         guard let start, kept < capacity else { return }
@@ -85,6 +89,6 @@ package final class Upload: @unchecked Sendable {
         guard let start = start.take() else { return }
         wipe(UnsafeMutableRawBufferPointer(start: start, count: min(receivedByteCount, capacity)))
         munmap(start, byteCount)
-        share.giveBack()
+        share.release()
     }
 }

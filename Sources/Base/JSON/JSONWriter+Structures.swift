@@ -1,8 +1,8 @@
 internal import NIOCore
 
-/// Objects and arrays that close themselves.
+/// Closure-based helpers that write the closing bracket automatically.
 extension JSONWriter {
-    /// One object, as text. Not for secrets: nobody wipes it.
+    /// Returns one JSON object as a string. Not for secrets, since the result is never wiped.
     package static func text(_ members: (inout JSONWriter) -> Void) -> String {
         var json = JSONWriter()
         json.object(members)
@@ -28,7 +28,7 @@ extension JSONWriter {
         endArray()
     }
 
-    /// In the order of the keys.
+    /// Writes a dictionary as an object, sorted by key.
     package mutating func member(_ name: StaticString, _ texts: [String: String]) {
         object(name) { json in
             for (key, value) in texts.sorted(by: <) {

@@ -1,7 +1,7 @@
 package import Crypto
 internal import NIOCore
 
-/// A JSON object whose strings are all secret. Members keep their order, and numbers their digits.
+/// A JSON object whose string values are all secret. Preserves member order and the exact digits of numbers.
 package struct SecretObject: Sendable {
     private var members: [JSONMember] = []
 
@@ -26,7 +26,7 @@ package struct SecretObject: Sendable {
 
     package func secret(_ name: String) -> SecretBytes? { if case .secret(let bytes)? = json[name] { bytes } else { nil } }
 
-    /// For a member that is no password: nobody wipes a `String`.
+    /// Use only for non-sensitive members, since a `String` is never wiped.
     package func string(_ name: String) -> String? { secret(name)?.revealed }
 
     package mutating func set(_ name: String, _ value: JSONValue) {

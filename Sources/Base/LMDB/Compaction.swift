@@ -2,20 +2,22 @@ import CLMDB
 import Glibc
 import Synchronization
 
-/// Rewrites the checksummed tables of an environment into a new file while it is in use, and puts that file in the old one's place.
+/// Rewrites a live environment's checksummed tables into a new file, and replaces the old file with it.
 ///
-/// Rows are copied one by one, not page by page as `mdb_env_copy2` does: the unused part of a page still holds deleted rows.
+/// Rows are copied one by one rather than page by page as in `mdb_env_copy2`, because the unused part of a page still
+/// holds deleted rows.
 public struct Compaction {
     public enum Failure: Error, Equatable {
-        /// A table was emptied meanwhile, as the installation of a snapshot does.
+        /// A table was emptied during the compaction, for example by a snapshot installation.
         case interrupted
         /// A long read transaction kept the old file in use.
         case busy
     }
 
-    /// LMDB keeps the pages of an open transaction in memory.
+    /// Limits transaction size, since LMDB keeps an open transaction's pages in memory.
     private static let batchByteCount = 8 << 20
-    /// Writers wait while at most about so many changed rows are copied, unless they change rows faster than they can be copied.
+    /// The approximate maximum number of changed rows copied while writers are blocked, unless rows change faster than
+    /// they can be copied.
     private static let finalChangesMax = 2_000
     private static let roundsMax = 20
 
@@ -89,16 +91,16 @@ public struct Compaction {
         }
     }
 
-    private func takeChanges() throws -> Set<ChecksumLedger.Change> {
+    private func takeChanges() throws -> Set<ChecksumTracker.Change> {
         guard let changes = exchange(&source.ledger.changes, with: []) else { throw Failure.interrupted }
         return changes
     }
 
-    private func copy(_ changes: Set<ChecksumLedger.Change>) throws {
+    private func copy(_ changes: Set<ChecksumTracker.Change>) throws {
         try source.read { old in
             try target.write { new in
                 for change in changes {
-                    // Mirrors follow their tables.
+                    // Skip mirror tables, which are updated along with their main tables.
                     guard let (from, to) = tables[change.database] else { continue }
                     let key = change.key
                     if let value = try from.get(key.span.bytes, in: old) {
@@ -120,7 +122,7 @@ public struct Compaction {
             guard rename(DataDirectory.dataFile(in: target.path), DataDirectory.dataFile(in: source.path)) == 0 else {
                 throw LMDBError.last(during: "compaction")
             }
-            // Best effort: the lock file holds no data, and the next opening resets it.
+            // Best effort: the lock file holds no data, and the next open resets it.
             rename(target.path + "/lock.mdb", source.path + "/lock.mdb")
             for environment in [source, target] { environment.freeParkedReaders() }
             // The target closes the old file when it is deallocated.

@@ -97,7 +97,7 @@ public struct Cursor: ~Copyable, ~Escapable {
             return status == MDB_NOTFOUND || TableChecksum.matches(.init(stored), .init(key), .init(value)) ? status : MDB_CORRUPTED
         }
         guard status == MDB_SUCCESS else {
-            guard status == MDB_NOTFOUND else { throw LMDBError(status: table.report(status), during: "cursor move") }
+            guard status == MDB_NOTFOUND else { throw LMDBError(status: table.reportIfDamage(status), during: "cursor move") }
             return nil
         }
         let entry = Entry(

@@ -146,7 +146,7 @@ extension Environment {
         ledger.endTransaction(isCommitted: status == MDB_SUCCESS)
         linux_leave_guarded_section()
         gate.leaveWrite()
-        return status == MDB_SUCCESS ? nil : diskFailure(status: ledger.report(status), during: "commit")
+        return status == MDB_SUCCESS ? nil : diskFailure(status: ledger.reportIfDamage(status), during: "commit")
     }
 
     /// Aborts the writer's transaction.

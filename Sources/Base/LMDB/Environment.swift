@@ -18,7 +18,7 @@ public final class Environment: @unchecked Sendable {
     /// Replaced, like ``dataFile``, only while no transaction runs: see ``Compaction``.
     var environment: OpaquePointer
     let gate = TransactionGate()
-    let ledger = ChecksumLedger()
+    let ledger = ChecksumTracker()
     /// Set once, before other threads use the environment.
     var checksummedTables: [(request: TableRequest, table: RawTable)] = []
     /// Tells environments of this process apart.

@@ -9,11 +9,11 @@ public struct RawTable: Sendable {
     @usableFromInline let environmentID: UInt32
 
     /// Nil for a table without checksums.
-    let ledger: Unmanaged<ChecksumLedger>?
+    let ledger: Unmanaged<ChecksumTracker>?
     /// The table that holds the checksum of each row; 0 if there is none.
     let mirror: UInt32
 
-    init(database: UInt32, environmentID: UInt32, ledger: Unmanaged<ChecksumLedger>? = nil, mirror: UInt32 = 0) {
+    init(database: UInt32, environmentID: UInt32, ledger: Unmanaged<ChecksumTracker>? = nil, mirror: UInt32 = 0) {
         self.database = database
         self.environmentID = environmentID
         self.ledger = ledger
@@ -56,7 +56,7 @@ public struct RawTable: Sendable {
         let status = mdb_stat(pointer(in: txn.handle), database, &statistics)
         guard status == MDB_SUCCESS else { throw LMDBError(tableStatus: status, during: "stat") }
         if checkedMirror != nil, try mirrorTable?.count(in: txn) != statistics.ms_entries {
-            throw LMDBError(status: report(MDB_CORRUPTED), during: "stat")
+            throw LMDBError(status: reportIfDamage(MDB_CORRUPTED), during: "stat")
         }
         return statistics.ms_entries
     }
@@ -115,7 +115,7 @@ public struct RawTable: Sendable {
     /// Removes every key. The pages go to the free list at once, without a visit to each entry.
     public func deleteAll(in txn: inout WriteTransaction) throws(LMDBError) {
         let status = mdb_drop(pointer(in: txn.handle), database, 0)
-        guard status == MDB_SUCCESS else { throw txn.fail(report(status), during: "drop") }
+        guard status == MDB_SUCCESS else { throw txn.fail(reportIfDamage(status), during: "drop") }
         if ledger != nil { try deleteAllChecksums(in: &txn) }
     }
 

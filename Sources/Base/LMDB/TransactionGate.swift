@@ -2,12 +2,12 @@ import Glibc
 import Synchronization
 import Threads
 
-/// Knows which transactions of this process run in an environment, lends parked read transactions, and gives a growth
-/// of the map the moment without transactions that LMDB demands but does not check.
+/// Tracks this process's transactions in one environment and pools reset read transactions. Also provides the moment
+/// without transactions that LMDB requires for growing the map, but does not enforce.
 ///
-/// One writer at a time is inside (waiting for LMDB's own writer lock or holding it). Only the writer, between its
-/// transactions, grows the map; so a growth never meets a writer, and has to wait for readers only. New reads wait until the
-/// growth has ended. A read inside another read of the same thread never waits, since the growth waits for that thread.
+/// One thread at a time holds the gate's writer lock, while it waits for or holds LMDB's own. Only that thread grows
+/// the map, between its transactions, so growth has to wait only for readers. New reads block until the growth ends. A
+/// read nested in another read on the same thread never blocks, since the growth is waiting for that thread.
 final class TransactionGate: Sendable {
     /// A read transaction that was reset: it keeps its reader slot and its memory, but no snapshot.
     ///
@@ -18,26 +18,27 @@ final class TransactionGate: Sendable {
 
     private struct Reads: Sendable {
         var parked: [ParkedReader] = []
-        /// The threads of the running reads, one element for each read.
+        /// The thread of each active read, with one element per read.
         var threads: [pthread_t] = []
     }
 
-    /// How many reset transactions a thread keeps: one for a read, and one for a read inside it. Each holds a reader slot.
+    /// Maximum reset transactions kept per thread: one for a read and one for a nested read. Each holds a reader slot.
     private static let parkedReadersMax = 2
 
     private let reads = PerThread(Reads())
-    /// The thread inside the writer's place.
+    /// The thread that holds the writer lock.
     private let writer = Monitor<pthread_t?>(nil)
-    /// Writers take turns, or one that commits in a loop would keep a compaction out.
+    /// Ticket counters that make the writer lock fair. Otherwise a writer that commits in a loop would starve
+    /// compaction.
     private let tickets = Atomic<UInt64>(0)
     private let servedTickets = Atomic<UInt64>(0)
-    /// A growth waits for the reads or is at work: no further one starts. Readers look at it under the lock of their ``reads``, which
-    /// the growth takes afterwards.
+    /// Set while a growth is waiting for reads or running; no new read may start. Readers check it under the lock of
+    /// their ``reads``, which the growth takes after setting it.
     private let isGrowing = Atomic(false)
 
     // MARK: Reads
 
-    /// Counts a read of this thread in, and lends it a parked transaction if there is one.
+    /// Registers a read on this thread, and returns a parked transaction if one is available.
     func enterRead() -> ParkedReader? {
         let admission = admit()
         return admission.isAdmitted ? admission.reader : waitAndEnterRead()
@@ -56,23 +57,23 @@ final class TransactionGate: Sendable {
 
     private func admit() -> (isAdmitted: Bool, reader: ParkedReader?) {
         let thread = pthread_self()
-        return reads.withOwn { reads in
+        return reads.withLocal { reads in
             if isGrowing.load(ordering: .sequentiallyConsistent), !reads.threads.contains(thread) { return (false, nil) }
             reads.threads.append(thread)
             return (true, reads.parked.popLast())
         }
     }
 
-    /// Counts a read of this thread out.
-    /// - Parameter reader: Its transaction, reset, to be kept for the next read.
-    /// - Returns: The transaction when there are enough of them: the caller frees it.
+    /// Unregisters a read on this thread.
+    /// - Parameter reader: The read's reset transaction, to keep for the next read.
+    /// - Returns: The transaction if the pool is full; the caller must then free it.
     func leaveRead(parking reader: ParkedReader?) -> ParkedReader? {
         let thread = pthread_self()
-        let (surplus, isAwaited) = reads.withOwn { reads -> (ParkedReader?, Bool) in
-            guard let place = reads.threads.lastIndex(of: thread) else {
+        let (surplus, isAwaited) = reads.withLocal { reads -> (ParkedReader?, Bool) in
+            guard let index = reads.threads.lastIndex(of: thread) else {
                 preconditionFailure("a read transaction must end on the thread that began it")
             }
-            reads.threads.remove(at: place)
+            reads.threads.remove(at: index)
             let isAwaited = isGrowing.load(ordering: .sequentiallyConsistent)
             guard let reader, reads.parked.count < Self.parkedReadersMax else { return (reader, isAwaited) }
             reads.parked.append(reader)
@@ -85,20 +86,20 @@ final class TransactionGate: Sendable {
     /// Whether this thread is inside a read.
     var isReading: Bool {
         let thread = pthread_self()
-        return reads.withOwn { $0.threads.contains(thread) }
+        return reads.withLocal { $0.threads.contains(thread) }
     }
 
-    /// Takes all parked transactions, to free them.
+    /// Removes and returns all parked transactions, for the caller to free.
     func takeParked() -> [ParkedReader] {
         var parked: [ParkedReader] = []
         reads.forEach { parked += exchange(&$0.parked, with: []) }
         return parked
     }
 
-    // MARK: The writer's place
+    // MARK: Writer lock
 
-    /// Waits for the writer's place and takes it.
-    /// - Precondition: This thread is not inside a transaction of the environment: it would wait for itself.
+    /// Blocks until this thread holds the writer lock.
+    /// - Precondition: This thread is not inside a transaction of the environment, which would deadlock.
     func enterWrite() {
         let thread = pthread_self()
         precondition(!isWriting, "a write transaction inside another one of the same thread never begins")
@@ -112,25 +113,25 @@ final class TransactionGate: Sendable {
         }
     }
 
-    /// Gives the writer's place up.
+    /// Releases the writer lock.
     func leaveWrite() {
         checkWriter()
         writer.withLock { $0 = nil }
         writer.signal()
     }
 
-    /// Whether this thread is in the writer's place.
+    /// Whether this thread holds the writer lock.
     var isWriting: Bool {
         let thread = pthread_self()
         return writer.withLock { $0 == thread }
     }
 
-    /// Traps when this thread is not the one in the writer's place.
+    /// Traps unless this thread holds the writer lock.
     func checkWriter() { precondition(isWriting, "a write transaction must end on the thread that began it") }
 
     // MARK: Growth
 
-    /// Runs `body` while no transaction of this process runs. Called by the thread in the writer's place, outside of a
+    /// Runs `body` while this process has no open transaction. The caller must hold the writer lock and be outside any
     /// transaction.
     func withoutTransactions<Result>(_ body: () -> Result) -> Result {
         isGrowing.store(true, ordering: .sequentiallyConsistent)
@@ -141,9 +142,10 @@ final class TransactionGate: Sendable {
         return result
     }
 
-    /// Like ``withoutTransactions(_:)``, but gives up when a read lasts longer, since all new reads wait for that one.
+    /// Like ``withoutTransactions(_:)``, but gives up if a read outlasts the timeout, since all new reads are blocked
+    /// meanwhile.
     ///
-    /// - Returns: Whether `body` has run.
+    /// - Returns: Whether `body` ran.
     func withoutTransactions(waitingMilliseconds milliseconds: Int, _ body: () throws -> Void) rethrows -> Bool {
         isGrowing.store(true, ordering: .sequentiallyConsistent)
         defer {

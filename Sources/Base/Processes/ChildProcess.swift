@@ -3,18 +3,18 @@ package import CommandLine
 package import Crypto
 internal import Glibc
 
-/// A program in a process of its own, and in a group of its own: Ctrl-C does not reach it, and it can be ended with all that it has started.
+/// Spawns a program in its own process group, so that Ctrl-C does not reach it and it can be killed along with its
+/// descendants.
 package enum ChildProcess {
-    /// Its working directory is this process's; of open files it gets those that are named.
+    /// Starts a program. It inherits the working directory, and only the descriptors passed here.
     ///
-    /// - Parameters:
-    ///   - environment: Entries that end with nil; see ``Variables/entries(where:)``.
-    ///   - input: Nil for none.
-    ///   - more: Become its descriptors from 3 on.
-    /// - Throws: ``CommandFailure`` if there is no such program, or no room for a process.
+    /// - Parameter environment: Entries terminated by nil; see ``EnvironmentVariables/entries(where:)``.
+    /// - Parameter input: Standard input, or nil for `/dev/null`.
+    /// - Parameter extraDescriptors: Become the child's descriptors 3 and up.
+    /// - Throws: ``CommandFailure`` if the program does not exist or the process cannot be created.
     package static func start(
         _ program: String, _ arguments: [String], environment: [UnsafeMutablePointer<CChar>?], input: CInt? = nil, output: CInt, error: CInt,
-        more: [CInt] = []
+        extraDescriptors: [CInt] = []
     ) throws(CommandFailure) -> pid_t {
         var files = posix_spawn_file_actions_t()
         var attributes = posix_spawnattr_t()
@@ -31,15 +31,15 @@ package enum ChildProcess {
         }
         posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO)
         posix_spawn_file_actions_adddup2(&files, error, STDERR_FILENO)
-        // By way of copies with higher numbers, so that none is replaced before its turn.
-        let end = STDERR_FILENO + 1 + CInt(more.count)
-        let copies = more.map { fcntl($0, F_DUPFD_CLOEXEC, end) }
+        // Go through higher-numbered duplicates, so that no descriptor is overwritten before it has been mapped.
+        let end = STDERR_FILENO + 1 + CInt(extraDescriptors.count)
+        let copies = extraDescriptors.map { fcntl($0, F_DUPFD_CLOEXEC, end) }
         defer { for copy in copies { close(copy) } }
         guard !copies.contains(-1) else { throw CommandFailure(description: "cannot run '\(program)': too many files are open") }
         for (copy, number) in zip(copies, (STDERR_FILENO + 1)...) { posix_spawn_file_actions_adddup2(&files, copy, number) }
-        // NIO's sockets would stay open.
+        // Close all other descriptors, since the child would otherwise inherit NIO's sockets.
         linux_close_from(&files, end)
-        // Signals that this process ignores or blocks would stay so.
+        // Reset signal handling, since the child would otherwise inherit ignored and blocked signals.
         var signals = sigset_t()
         sigemptyset(&signals)
         posix_spawnattr_setsigmask(&attributes, &signals)
@@ -48,17 +48,17 @@ package enum ChildProcess {
         posix_spawnattr_setpgroup(&attributes, 0)
         posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP))
 
-        var words = ([program] + arguments).map { strdup($0) } + [nil]
-        defer { for word in words { free(word) } }
+        var argv = ([program] + arguments).map { strdup($0) } + [nil]
+        defer { for argument in argv { free(argument) } }
         var environment = environment
         var process: pid_t = 0
-        let status = posix_spawn(&process, program, &files, &attributes, &words, &environment)
+        let status = posix_spawn(&process, program, &files, &attributes, &argv, &environment)
         guard status == 0 else { throw CommandFailure(description: "cannot run '\(program)': \(String(cString: strerror(status)))") }
         return process
     }
 
-    /// The file of this program.
-    package static func ownProgram() throws(CommandFailure) -> String {
+    /// The path of this program's executable.
+    package static func executablePath() throws(CommandFailure) -> String {
         var path = [CChar](repeating: 0, count: Int(PATH_MAX))
         guard readlink("/proc/self/exe", &path, path.count - 1) > 0 else {
             throw CommandFailure(description: "cannot find this program's file: \(String(cString: strerror(errno)))")
@@ -66,17 +66,18 @@ package enum ChildProcess {
         return path.withUnsafeBufferPointer { String(cString: $0.baseAddress!) }
     }
 
-    /// This program once more. Of the `CONCLAVE_` variables it gets those that are named: others may be for a node that serves on this machine.
+    /// Starts another instance of this program. Only the `CONCLAVE_` variables in `variables` are passed on, since the
+    /// others may be meant for a node on this machine.
     ///
-    /// - Parameter entry: A further entry of its environment, with a zero at the end.
+    /// - Parameter entry: An additional, NUL-terminated environment entry.
     package static func startConclave(
         _ arguments: [String], variables: Set<String>, entry: SecretBytes? = nil, input: CInt? = nil, output: CInt, error: CInt
     ) throws -> pid_t {
-        let program = try ownProgram()
-        let environment = Variables.entries { !$0.hasPrefix(Variables.prefix) || variables.contains($0) }
+        let program = try executablePath()
+        let environment = EnvironmentVariables.entries { !$0.hasPrefix(EnvironmentVariables.prefix) || variables.contains($0) }
         guard let entry else { return try start(program, arguments, environment: environment + [nil], input: input, output: output, error: error) }
         return try entry.withUnsafeBytes { text in
-            // The system copies it, and changes nothing.
+            // The cast is safe: the system copies the entry and does not modify it.
             let own = UnsafeMutablePointer(mutating: text.baseAddress?.assumingMemoryBound(to: CChar.self))
             return try start(program, arguments, environment: environment + [own, nil], input: input, output: output, error: error)
         }

@@ -1,15 +1,14 @@
 package import CommandLine
 internal import Glibc
 
-/// Keeps a second process out of a directory.
+/// A lock file that prevents two processes from using the same directory.
 package enum DirectoryLock {
     package static func file(in directory: String) -> String { directory + "/lock" }
 
-    /// Takes the lock; the process holds it until it ends.
+    /// Takes the lock and holds it until the process exits.
     ///
-    /// - Parameters:
-    ///   - what: What a process runs that has it.
-    ///   - remedy: What to do then.
+    /// - Parameter what: What the lock's holder runs, for the error message.
+    /// - Parameter remedy: Advice for the error message if another process holds the lock.
     package static func take(in directory: String, of what: String, else remedy: String) throws(CommandFailure) {
         let path = file(in: directory)
         let descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
@@ -18,6 +17,6 @@ package enum DirectoryLock {
             close(descriptor)
             throw CommandFailure(description: "another process runs \(what) in '\(directory)'; \(remedy)")
         }
-        // The descriptor stays open: the kernel gives the lock back when the process ends, however it ends.
+        // The descriptor stays open on purpose: the kernel releases the lock when the process exits for any reason.
     }
 }

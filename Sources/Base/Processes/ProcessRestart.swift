@@ -2,14 +2,14 @@ internal import CLinux
 package import CommandLine
 internal import Glibc
 
-/// Runs this program anew in this process. No key and no secret stays in its memory, and its supervisor sees no exit.
+/// Re-executes this program in the same process. No key or secret survives in memory, and the supervisor sees no exit.
 package enum ProcessRestart {
-    /// Call it once, at the start: a crashed thread can allocate nothing.
+    /// Call once at startup to preallocate the arguments, since a crashed thread cannot allocate.
     package static func prepare() {
-        let words = Swift.CommandLine.arguments.map { strdup($0) } + [nil]
-        let arguments = UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>.allocate(capacity: words.count)
-        arguments.initialize(from: words, count: words.count)
-        linux_prepare_restart(strdup((try? ChildProcess.ownProgram()) ?? "/proc/self/exe"), arguments)
+        let argv = Swift.CommandLine.arguments.map { strdup($0) } + [nil]
+        let arguments = UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>.allocate(capacity: argv.count)
+        arguments.initialize(from: argv, count: argv.count)
+        linux_prepare_restart(strdup((try? ChildProcess.executablePath()) ?? "/proc/self/exe"), arguments)
     }
 
     package static func now() throws(CommandFailure) -> Never {
@@ -17,7 +17,7 @@ package enum ProcessRestart {
         throw CommandFailure(description: "the node cannot restart itself (\(reason)); start it again")
     }
 
-    /// From now on, a crash inside a transaction of the state restarts the program, whose start verifies the state file.
+    /// Makes any later crash inside a state transaction restart the program, which verifies the state file on startup.
     ///
     /// - Parameter marker: A file that is created before the restart.
     package static func enableAfterStateCrash(marker: String) { linux_restart_on_guarded_crash(strdup(marker)) }

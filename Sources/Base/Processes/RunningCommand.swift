@@ -1,21 +1,21 @@
 package import CommandLine
 internal import Glibc
 
-/// A user's command that /bin/sh runs, for at most a minute. Somebody has to wait for its end, or the system keeps its status.
+/// A user's command, run by /bin/sh for at most a minute. The caller must wait for it, or it remains a zombie.
 package struct RunningCommand: Sendable {
-    private static let patience = Swift.Duration.seconds(60)
+    private static let timeout = Swift.Duration.seconds(60)
 
-    package enum Ending: Equatable, Sendable, CustomStringConvertible {
+    package enum ExitStatus: Equatable, Sendable, CustomStringConvertible {
         case exited(CInt)
         case signalled(CInt)
-        case timeIsUp
+        case timedOut
 
         /// Completes a sentence that begins with the command.
         package var description: String {
             switch self {
             case .exited(let status): "ended with status \(status)"
             case .signalled(let signal): "was ended by signal \(signal)"
-            case .timeIsUp: "took too long and was killed"
+            case .timedOut: "took too long and was killed"
             }
         }
     }
@@ -23,29 +23,29 @@ package struct RunningCommand: Sendable {
     private let process: pid_t
     private let deadline: ContinuousClock.Instant
 
-    /// Starts the command, as ``ChildProcess`` does.
+    /// Starts the command using ``ChildProcess``.
     package init(_ text: String, environment: [UnsafeMutablePointer<CChar>?], input: CInt? = nil, output: CInt) throws(CommandFailure) {
         process = try ChildProcess.start("/bin/sh", ["-c", text], environment: environment, input: input, output: output, error: STDERR_FILENO)
-        deadline = .now + Self.patience
+        deadline = .now + Self.timeout
     }
 
-    /// Waits until the command ends; it is killed, with all that it started, when it takes too long.
+    /// Waits for the command to exit. On timeout, kills its whole process group.
     ///
-    /// - Returns: Nil when the task is cancelled first. Then the command goes on, and can be waited for again.
-    package func end() async -> Ending? {
+    /// - Returns: Nil if the task is cancelled first. The command then keeps running, and can be waited for again.
+    package func waitForExit() async -> ExitStatus? {
         var status: CInt = 0
         while waitpid(process, &status, WNOHANG) == 0 {
             guard ContinuousClock.now < deadline else {
                 kill(-process, SIGKILL)
                 waitpid(process, nil, 0)
-                return .timeIsUp
+                return .timedOut
             }
             do { try await Task.sleep(for: .milliseconds(20)) } catch { return nil }
         }
-        // The lowest seven bits are the signal that ended it (wait(2)).
+        // The lowest seven bits hold the terminating signal, if any (wait(2)).
         return status & 0x7f == 0 ? .exited(status >> 8 & 0xff) : .signalled(status & 0x7f)
     }
 
-    /// Asks the command, and all that it started, to end.
+    /// Sends SIGTERM to the command's process group.
     package func terminate() { kill(-process, SIGTERM) }
 }

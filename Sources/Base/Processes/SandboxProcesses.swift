@@ -3,62 +3,65 @@ internal import FoundationEssentials
 internal import Glibc
 internal import JSON
 
-/// The processes in a sandbox, seen from outside through the sandbox's own /proc.
+/// Monitors the processes in a sandbox from outside, through the sandbox's own /proc.
 ///
-/// A control group would count their memory exactly, but few runners may make one.
+/// A cgroup would measure their memory exactly, but few runners have permission to create one.
 package struct SandboxProcesses: Sendable {
     private static let interval = Swift.Duration.milliseconds(50)
-    /// Lines of /proc/PID/status, in KiB. Pages of files are left out: the kernel can take them back.
-    private static let counted = ["RssAnon:", "RssShmem:", "VmSwap:", "VmPTE:"]
+    /// The lines of /proc/PID/status that are summed, in KiB. File-backed pages are excluded, since the kernel can
+    /// reclaim them.
+    private static let memoryFields = ["RssAnon:", "RssShmem:", "VmSwap:", "VmPTE:"]
 
-    /// Where bubblewrap writes the id of the sandbox's first process (`--info-fd`).
-    private let information: OpenFile
+    /// The file to which bubblewrap writes the PID of the sandbox's init process (`--info-fd`).
+    private let information: OwnedDescriptor
     private let memoryKiBMax: Int
-    /// That process's directory in /proc.
-    private var first: OpenFile?
-    private var nextLook = ContinuousClock.now
-    private var wasOver = false
+    /// The /proc directory of the sandbox's init process.
+    private var initProcess: OwnedDescriptor?
+    private var nextCheck = ContinuousClock.now
+    private var wasOverLimit = false
 
-    package init(information: OpenFile, memoryMiB: Int) { (self.information, memoryKiBMax) = (information, memoryMiB << 10) }
+    package init(information: OwnedDescriptor, memoryMiB: Int) { (self.information, memoryKiBMax) = (information, memoryMiB << 10) }
 
-    /// The kernel ends all processes of a namespace with its first (pid_namespaces(7)).
+    /// Kills the init process, which makes the kernel kill every process in the namespace (pid_namespaces(7)).
     mutating func kill() {
-        findFirst()
-        killKnown()
+        findInitProcess()
+        killIfFound()
     }
 
-    /// The same when bubblewrap has ended, and the id may be another's.
-    func killKnown() { if let first { linux_kill_process(first.number) } }
+    /// Kills the init process only if it was already found. Use this after bubblewrap has exited, when the PID may have
+    /// been reused.
+    func killIfFound() { if let initProcess { linux_kill_process(initProcess.rawValue) } }
 
-    /// Whether they were over the limit twice in a row: between fork and exec a process counts double.
-    mutating func takeTooMuchMemory() -> Bool {
-        guard nextLook <= .now else { return false }
-        findFirst()
+    /// Whether memory use was over the limit in two consecutive checks. One is not enough, since a process counts
+    /// double between fork and exec.
+    mutating func exceedsMemoryLimit() -> Bool {
+        guard nextCheck <= .now else { return false }
+        findInitProcess()
         let isOver = memoryKiB > memoryKiBMax
-        defer { (wasOver, nextLook) = (isOver, .now + Self.interval) }
-        return isOver && wasOver
+        defer { (wasOverLimit, nextCheck) = (isOver, .now + Self.interval) }
+        return isOver && wasOverLimit
     }
 
-    private mutating func findFirst() {
-        guard first == nil else { return }
-        let text = information.beginning
+    private mutating func findInitProcess() {
+        guard initProcess == nil else { return }
+        let text = information.leadingBytes
         guard let process = (try? JSONReader.read(text.span.bytes))?["child-pid"]?.integer(in: 2...Int.max) else { return }
-        first = try? OpenFile(open("/proc/\(process)", O_RDONLY | O_DIRECTORY | O_CLOEXEC))
+        initProcess = try? OwnedDescriptor(open("/proc/\(process)", O_RDONLY | O_DIRECTORY | O_CLOEXEC))
     }
 
     private var memoryKiB: Int {
-        guard let first, case let folder = openat(first.number, "root/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC), folder >= 0 else { return 0 }
+        guard let initProcess, case let folder = openat(initProcess.rawValue, "root/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC), folder >= 0 else { return 0 }
         defer { close(folder) }
-        // Until the sandbox is built, that is the /proc of the machine, in which this process has a `self`.
+        // Until the sandbox is set up, this is the host's /proc, which is recognizable because `self` resolves in it.
         guard faccessat(folder, "self/status", F_OK, 0) != 0 else { return 0 }
         let names = (try? FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd/\(folder)")) ?? []
         return names.reduce(0) { sum, name in
             guard Int(name) != nil else { return sum }
-            // All threads tell the same, but for a first one that has ended before the others.
+            // All threads report the same values, except a main thread that exited before the others.
             let threads = (try? FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd/\(folder)/\(name)/task")) ?? []
             let sizes = threads.prefix(2).map { thread in
-                guard let status = try? OpenFile(openat(folder, "\(name)/task/\(thread)/status", O_RDONLY | O_CLOEXEC)) else { return 0 }
-                return Self.memoryKiB(in: status.beginning)
+                guard let status = try? OwnedDescriptor(openat(folder, "\(name)/task/\(thread)/status", O_RDONLY | O_CLOEXEC)) else { return 0 }
+                return Self.memoryKiB(in: status.leadingBytes)
             }
             return sum + (sizes.max() ?? 0)
         }
@@ -66,7 +69,7 @@ package struct SandboxProcesses: Sendable {
 
     private static func memoryKiB(in status: [UInt8]) -> Int {
         String(decoding: status, as: UTF8.self).withCString { text in
-            counted.reduce(0) { sum, name in sum + (strstr(text, "\n" + name).map { strtol($0 + name.utf8.count + 1, nil, 10) } ?? 0) }
+            memoryFields.reduce(0) { sum, name in sum + (strstr(text, "\n" + name).map { strtol($0 + name.utf8.count + 1, nil, 10) } ?? 0) }
         }
     }
 }

@@ -1,6 +1,6 @@
 internal import Dispatch
 
-/// Cancels `work` at the deadline, and waits for it to end.
+/// Runs `work` with a deadline. At the deadline, cancels it, waits for it to end and throws `failure`.
 package func withDeadline<Value: Sendable>(
     _ deadline: ContinuousClock.Instant, orThrow failure: any Error, _ work: @escaping @Sendable () async throws -> Value
 ) async throws -> Value {
@@ -16,8 +16,8 @@ package func withDeadline<Value: Sendable>(
     }
 }
 
-/// Runs what blocks on a thread that does nothing else meanwhile: a serial queue gets one, however many others are busy.
-package func blocking<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
+/// Runs blocking work on a dedicated thread. A serial queue always gets a thread, however many others are busy.
+package func runBlocking<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
     try await withCheckedThrowingContinuation { continuation in
         DispatchQueue(label: "conclave.blocking").async { continuation.resume(with: Result(catching: work)) }
     }

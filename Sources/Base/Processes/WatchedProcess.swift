@@ -2,9 +2,9 @@ internal import CommandLine
 internal import Glibc
 internal import Synchronization
 
-/// When a process has to end. Safe from any thread.
+/// The deadline of a process. Thread-safe.
 package final class ProcessTimer: Sendable {
-    /// Nil once it was made to expire.
+    /// Nil after ``expire()``.
     private let deadline: Mutex<ContinuousClock.Instant?>
 
     package init(_ time: Swift.Duration) { deadline = Mutex(.now + time) }
@@ -14,56 +14,57 @@ package final class ProcessTimer: Sendable {
     package var hasExpired: Bool { deadline.withLock { $0.map { $0 <= .now } ?? true } }
 }
 
-/// A program that is run to its end, and killed if it passes a limit.
+/// A program that runs to completion, and is killed if it exceeds a limit.
 package struct WatchedProcess: Sendable {
     package static let outputBytesMax = 16 << 20
     private static let keptBytesMax = 16 << 10
     private static let tickMilliseconds: CInt = 20
-    /// How long a process may take to die.
-    private static let killPatience = Swift.Duration.seconds(2)
+    /// How long a sandbox gets to exit before its process group is killed.
+    private static let killTimeout = Swift.Duration.seconds(2)
 
-    package enum Ending: Equatable {
-        /// As a shell tells it: 128 and more for a signal.
+    package enum ExitStatus: Equatable {
+        /// The status as a shell reports it: 128 plus the signal number if a signal ended the process.
         case exited(CInt)
-        case timeIsUp
+        case timedOut
         case tooMuchMemory
         case tooMuchOutput
     }
 
-    package struct Run {
-        package let ending: Ending
-        /// The end of standard output and error.
+    package struct RunResult {
+        package let exitStatus: ExitStatus
+        /// The tail of the combined standard output and standard error.
         package let output: [UInt8]
 
         package var lines: [String] { output.split(separator: UInt8(ascii: "\n")).map { String(decoding: $0, as: UTF8.self) } }
     }
 
     let command: [String]
-    /// `NAME=value`.
+    /// Entries of the form `NAME=value`.
     package var environment: [String]
-    var input: OpenFile?
-    /// Its descriptors from 3 on.
-    package var files: [OpenFile]
-    /// Where the program is bubblewrap.
-    var inmates: SandboxProcesses?
+    var input: OwnedDescriptor?
+    /// Passed to the process as descriptors 3 and up.
+    package var files: [OwnedDescriptor]
+    /// The sandboxed processes, if the program is bubblewrap.
+    var sandboxProcesses: SandboxProcesses?
 
     package init(
-        command: [String], environment: [String] = [], input: OpenFile? = nil, files: [OpenFile] = [], inmates: SandboxProcesses? = nil
+        command: [String], environment: [String] = [], input: OwnedDescriptor? = nil, files: [OwnedDescriptor] = [], sandboxProcesses: SandboxProcesses? = nil
     ) {
         self.command = command
         self.environment = environment
         self.input = input
         self.files = files
-        self.inmates = inmates
+        self.sandboxProcesses = sandboxProcesses
     }
 
-    /// Cancelling kills it.
-    package func run(_ timer: ProcessTimer) async throws -> Run {
+    /// Runs the process. Cancelling the task kills it.
+    package func run(_ timer: ProcessTimer) async throws -> RunResult {
         let run = try await withTaskCancellationHandler {
-            // One thread from start to end: for `--die-with-parent` the parent is the thread (PR_SET_PDEATHSIG in prctl(2)).
-            try await blocking {
+            // Use one thread throughout, since `--die-with-parent` tracks the parent thread (PR_SET_PDEATHSIG in
+            // prctl(2)).
+            try await runBlocking {
                 let (process, output) = try start()
-                return withExtendedLifetime(output) { watch(process, output.number, timer) }
+                return withExtendedLifetime(output) { watch(process, output.rawValue, timer) }
             }
         } onCancel: {
             timer.expire()
@@ -72,50 +73,50 @@ package struct WatchedProcess: Sendable {
         return run
     }
 
-    private func start() throws(CommandFailure) -> (pid_t, OpenFile) {
+    private func start() throws(CommandFailure) -> (pid_t, OwnedDescriptor) {
         var ends: [CInt] = [-1, -1]
         pipe(&ends)
-        let reader = try OpenFile(ends[0], "make a pipe")
+        let reader = try OwnedDescriptor(ends[0], "make a pipe")
         defer { close(ends[1]) }
-        // So that another user can open it again, as /dev/stderr.
+        // Lets another user reopen the pipe as /dev/stderr.
         fchmod(ends[1], 0o622)
         let entries = environment.map { strdup($0) }
         defer { for entry in entries { free(entry) } }
         let process = try ChildProcess.start(
-            command[0], Array(command.dropFirst()), environment: entries + [nil], input: input?.number, output: ends[1], error: ends[1],
-            more: files.map(\.number))
+            command[0], Array(command.dropFirst()), environment: entries + [nil], input: input?.rawValue, output: ends[1], error: ends[1],
+            extraDescriptors: files.map(\.rawValue))
         return (process, reader)
     }
 
-    private func watch(_ process: pid_t, _ pipe: CInt, _ timer: ProcessTimer) -> Run {
+    private func watch(_ process: pid_t, _ pipe: CInt, _ timer: ProcessTimer) -> RunResult {
         var output = Output(pipe: pipe)
-        var inmates = inmates
-        var verdict: (ending: Ending, time: ContinuousClock.Instant)?
+        var sandbox = sandboxProcesses
+        var verdict: (ending: ExitStatus, time: ContinuousClock.Instant)?
         var status: CInt = 0
         while waitpid(process, &status, WNOHANG) == 0 {
             output.read(waiting: Self.tickMilliseconds)
             if verdict == nil {
-                if timer.hasExpired { verdict = (.timeIsUp, .now) }
+                if timer.hasExpired { verdict = (.timedOut, .now) }
                 if output.count > Self.outputBytesMax { verdict = (.tooMuchOutput, .now) }
-                if inmates?.takeTooMuchMemory() == true { verdict = (.tooMuchMemory, .now) }
+                if sandbox?.exceedsMemoryLimit() == true { verdict = (.tooMuchMemory, .now) }
             }
             guard let verdict else { continue }
-            // Bubblewrap then ends by itself, after the last of them.
-            inmates?.kill()
-            if inmates == nil || ContinuousClock.now - verdict.time > Self.killPatience { kill(-process, SIGKILL) }
+            // Bubblewrap exits by itself once the last sandboxed process is gone.
+            sandbox?.kill()
+            if sandbox == nil || ContinuousClock.now - verdict.time > Self.killTimeout { kill(-process, SIGKILL) }
         }
-        inmates?.killKnown()
+        sandbox?.killIfFound()
         output.read(waiting: 0)
-        // The lowest seven bits are the signal that ended it (wait(2)).
-        return Run(ending: verdict?.ending ?? .exited(status & 0x7f == 0 ? status >> 8 & 0xff : 128 + status & 0x7f), output: output.end)
+        // The lowest seven bits hold the terminating signal, if any (wait(2)).
+        return RunResult(exitStatus: verdict?.ending ?? .exited(status & 0x7f == 0 ? status >> 8 & 0xff : 128 + status & 0x7f), output: output.tail)
     }
 
     private struct Output {
-        /// Negative after its end, which makes poll(2) a pause.
+        /// Negative after end of file, which turns poll(2) into a plain sleep.
         var pipe: CInt
-        var end: [UInt8] = []
+        var tail: [UInt8] = []
         var count = 0
-        /// As much as a pipe holds.
+        /// Sized to a pipe's capacity.
         var chunk = [UInt8](repeating: 0, count: 64 << 10)
 
         mutating func read(waiting milliseconds: CInt) {
@@ -125,8 +126,8 @@ package struct WatchedProcess: Sendable {
             if more == 0 { pipe = -1 }
             guard more > 0 else { return }
             count += more
-            end += chunk[..<more]
-            end.removeFirst(max(0, end.count - keptBytesMax))
+            tail += chunk[..<more]
+            tail.removeFirst(max(0, tail.count - keptBytesMax))
         }
     }
 }

@@ -1,11 +1,11 @@
 package import NIOCore
 
-/// The timers of many connections on one event loop, behind one timer of that loop. Confined to the loop.
+/// Multiplexes the timers of many connections onto a single event loop timer. Confined to that loop.
 ///
-/// To cancel one of its own timers, an event loop searches all of them, and a connection sets and cancels up to four. Beside thousands of idle
-/// connections that costs more than the handshake. Here each timer knows its place in the heap.
+/// An event loop cancels a timer by searching all its timers, and a connection sets and cancels up to four. With
+/// thousands of idle connections, that costs more than the handshake. Here each timer stores its position in the heap.
 package final class ConnectionTimers {
-    /// Runs its action once, unless it is cancelled before.
+    /// Runs its action once, unless it is cancelled first.
     package final class Timer {
         package let deadline: NIODeadline
         /// Nil once it has fired or was cancelled.
@@ -17,9 +17,10 @@ package final class ConnectionTimers {
         package func cancel() { pending?.owner.cancel(self) }
     }
 
-    /// A binary heap, the earliest first.
+    /// A binary min-heap, ordered by deadline.
     private var heap: [Timer] = []
-    /// Never later than the earliest timer. It stays when that one is cancelled, and then finds nothing to do.
+    /// The event loop timer, never later than the earliest deadline. If that timer is cancelled, this one stays and
+    /// fires with nothing to do.
     private var wakeUp: (deadline: NIODeadline, task: Scheduled<Void>)?
 
     package init() {}
@@ -29,7 +30,7 @@ package final class ConnectionTimers {
         let timer = Timer(deadline: deadline)
         timer.pending = (self, action)
         heap.append(timer)
-        settle(timer, from: heap.count - 1)
+        sift(timer, from: heap.count - 1)
         arm(loop)
         return timer
     }
@@ -46,7 +47,8 @@ package final class ConnectionTimers {
     }
 
     private func fire(_ loop: any EventLoop, for deadline: NIODeadline) {
-        // The loop still runs a cancelled task that it has already taken. The task that replaced it must not be forgotten then.
+        // The loop still runs a cancelled task that it has already dequeued. In that case, keep the task that replaced
+        // it.
         if wakeUp?.deadline == deadline { wakeUp = nil }
         let now = loop.now
         while let timer = heap.first, timer.deadline <= now { remove(timer)?() }
@@ -56,12 +58,12 @@ package final class ConnectionTimers {
     /// - Returns: The timer's action.
     private func remove(_ timer: Timer) -> (() -> Void)? {
         let last = heap.removeLast()
-        if last !== timer { settle(last, from: timer.position) }
+        if last !== timer { sift(last, from: timer.position) }
         return timer.pending.take()?.action
     }
 
-    /// Moves `timer` up or down from a free position to where it belongs.
-    private func settle(_ timer: Timer, from start: Int) {
+    /// Sifts `timer` up or down from the vacant position `start` to restore the heap order.
+    private func sift(_ timer: Timer, from start: Int) {
         var free = start
         func fill(with other: Timer) {
             heap[free] = other

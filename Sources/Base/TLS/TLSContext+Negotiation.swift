@@ -26,7 +26,7 @@ private let selectProtocol: SSL_CTX_alpn_select_cb_func = { ssl, selected, selec
     guard status == OPENSSL_NPN_NEGOTIATED else { return SSL_TLSEXT_ERR_ALERT_FATAL }
     let chosen = UnsafeBufferPointer(start: choice, count: Int(selectedCount?.pointee ?? 0))
     if let certified = context.certifiedProtocol, certified.utf8.elementsEqual(chosen) { SSL_set_verify(ssl, certificateRequired, verifyPeer) }
-    if let guests = context.guests, guests.name.utf8.elementsEqual(chosen), !guests.judge(ssl) { return SSL_TLSEXT_ERR_ALERT_FATAL }
+    if let guests = context.guests, guests.name.utf8.elementsEqual(chosen), !guests.requireClientCertificate(ssl) { return SSL_TLSEXT_ERR_ALERT_FATAL }
     selected?.pointee = UnsafePointer(choice)
     return SSL_TLSEXT_ERR_OK
 }

@@ -36,7 +36,7 @@ package final class TLSContext: @unchecked Sendable {
     /// The one protocol of this server for which a client must show a certificate, where others are served without.
     let certifiedProtocol: String?
     /// The protocol of this server for which other authorities count.
-    let guests: GuestProtocol?
+    let guests: ExternalPeerProtocol?
     /// Whether a connection without an agreed application protocol is refused.
     let isProtocolRequired: Bool
     /// The last word on a certificate whose chain, time, purpose and name are already right.
@@ -47,7 +47,7 @@ package final class TLSContext: @unchecked Sendable {
     private(set) var givesTicket = false
 
     private init(
-        minimumVersion: CInt, applicationProtocol: String, openProtocols: [String] = [], guests: GuestProtocol? = nil, isProtocolRequired: Bool,
+        minimumVersion: CInt, applicationProtocol: String, openProtocols: [String] = [], guests: ExternalPeerProtocol? = nil, isProtocolRequired: Bool,
         accepts: @escaping @Sendable (Certificate) -> Bool = { _ in true }
     ) throws(TLSError) {
         let protocols = [applicationProtocol] + openProtocols + [guests?.name].compactMap { $0 }
@@ -142,7 +142,7 @@ package final class TLSContext: @unchecked Sendable {
     /// - Throws: ``TLSError`` with `configuration`.
     package static func peer(
         credential: Credential, trusting authoritiesPEM: String, applicationProtocol: String, openProtocols: [String] = [],
-        guests: GuestProtocol? = nil, accepts: @escaping @Sendable (Certificate) -> Bool
+        guests: ExternalPeerProtocol? = nil, accepts: @escaping @Sendable (Certificate) -> Bool
     ) throws(TLSError) -> TLSContext {
         let context = try TLSContext(
             minimumVersion: TLS1_3_VERSION, applicationProtocol: applicationProtocol, openProtocols: openProtocols, guests: guests,
@@ -170,7 +170,7 @@ package final class TLSContext: @unchecked Sendable {
 
     func use(_ credential: Credential) throws(TLSError) {
         let (chain, key): ([Certificate], PrivateKey)
-        do throws(CredentialError) { (chain, key) = try credential.opened() } catch { throw TLSError(code: .configuration, reason: error.reason) }
+        do throws(CredentialError) { (chain, key) = try credential.parsed() } catch { throw TLSError(code: .configuration, reason: error.reason) }
         ErrorQueue.clear()
         try check(SSL_CTX_use_certificate(pointer, chain[0].pointer))
         for intermediate in chain.dropFirst() { try check(shim_ctx_add_chain_certificate(pointer, intermediate.pointer)) }

@@ -1,9 +1,10 @@
 internal import CLinux
 public import Synchronization
 
-/// A value of which each thread has its own, so that busy threads share no lock and no cache line.
+/// A value with one instance per thread, so that busy threads share no lock or cache line.
 ///
-/// There are 64 values. Further threads share them, so each is still behind a lock. Public for the reason that `Package.swift` gives.
+/// There are 64 slots. Additional threads share them, so each slot still has a lock. See `Package.swift` for why this
+/// is public.
 public struct PerThread<Value: Sendable>: Sendable {
     @usableFromInline
     final class Slot: Sendable {
@@ -16,16 +17,16 @@ public struct PerThread<Value: Sendable>: Sendable {
 
     @usableFromInline let slots: [Slot]
 
-    /// - Parameter value: What every thread begins with.
+    /// - Parameter value: The initial value for every thread.
     @inlinable public init(_ value: Value) { slots = (0..<64).map { _ in Slot(value) } }
 
-    /// Lends this thread's value.
+    /// Calls `body` with this thread's value.
     @inlinable
-    public func withOwn<Result>(_ body: (inout Value) -> sending Result) -> sending Result {
+    public func withLocal<Result>(_ body: (inout Value) -> sending Result) -> sending Result {
         slots[threadNumber() & 63].value.withLock { body(&$0) }
     }
 
-    /// Lends the value of each thread, one after the other. Not from within ``withOwn(_:)``.
+    /// Calls `body` with each thread's value in turn. Must not be called from within ``withLocal(_:)``.
     @inlinable
     public func forEach(_ body: (inout Value) -> Void) {
         for slot in slots { slot.value.withLock { body(&$0) } }

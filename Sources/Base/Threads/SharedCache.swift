@@ -1,13 +1,14 @@
 public import Synchronization
 
-/// A bounded dictionary for what many threads look up and few change. A thread finds what it has used before without a shared lock.
+/// A bounded, read-mostly cache shared by many threads. A thread finds entries that it has used before without taking
+/// the shared lock.
 ///
-/// So a thread may still find a value that another thread has replaced: each look-up says what a valid value is. When the cache is full, all
-/// entries are dropped. Safe from any thread.
+/// A thread may therefore see a value that another thread has replaced, so lookups take a validity check. When the
+/// cache is full, all entries are dropped. Thread-safe.
 public final class SharedCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     @usableFromInline let countMax: Int
     @usableFromInline let shared = Mutex<[Key: Value]>([:])
-    @usableFromInline let used = PerThread<[Key: Value]>([:])
+    @usableFromInline let threadCaches = PerThread<[Key: Value]>([:])
 
     @inlinable public init(countMax: Int) { self.countMax = countMax }
 
@@ -15,23 +16,24 @@ public final class SharedCache<Key: Hashable & Sendable, Value: Sendable>: Senda
 
     @inlinable
     public func value(for key: Key, where isValid: (Value) -> Bool = { _ in true }) -> Value? {
-        if let value = used.withOwn({ $0[key] }), isValid(value) { return value }
-        // Under the shared lock, so that no thread keeps an entry that was removed meanwhile.
+        if let value = threadCaches.withLocal({ $0[key] }), isValid(value) { return value }
+        // Fill the thread's cache under the shared lock, so that it cannot keep an entry that was removed meanwhile.
         return shared.withLock { shared in
-            guard let place = shared.index(forKey: key), isValid(shared[place].value) else { return nil }
-            // The stored key, not the caller's: a key may be a whole policy, and each thread would keep its own copy.
-            let entry = shared[place]
-            used.withOwn { $0[entry.key] = entry.value }
+            guard let position = shared.index(forKey: key), isValid(shared[position].value) else { return nil }
+            // Use the stored key, not the caller's: a key may be a whole policy, and each thread would otherwise keep
+            // its own copy.
+            let entry = shared[position]
+            threadCaches.withLocal { $0[entry.key] = entry.value }
             return entry.value
         }
     }
 
-    /// The same value for all threads, until the cache is full.
+    /// Returns the cached value, creating it if needed. All threads get the same value until the cache fills up.
     ///
     /// - Parameter make: Runs under the shared lock.
     @inlinable
     public func value(for key: Key, orMake make: () -> Value) -> Value {
-        if let value = used.withOwn({ $0[key] }) { return value }
+        if let value = threadCaches.withLocal({ $0[key] }) { return value }
         return shared.withLock { shared in
             let value = shared[key] ?? make()
             store(value, for: key, in: &shared)
@@ -44,7 +46,7 @@ public final class SharedCache<Key: Hashable & Sendable, Value: Sendable>: Senda
     @inlinable
     public func removeValue(for key: Key) {
         shared.withLock { shared in
-            if shared.removeValue(forKey: key) != nil { used.forEach { $0[key] = nil } }
+            if shared.removeValue(forKey: key) != nil { threadCaches.forEach { $0[key] = nil } }
         }
     }
 
@@ -53,7 +55,7 @@ public final class SharedCache<Key: Hashable & Sendable, Value: Sendable>: Senda
         shared.withLock { shared in
             guard !shared.isEmpty else { return }
             let kept = shared.filter { !isOld($0.value) }
-            used.forEach { own in own = own.filter { kept[$0.key] != nil && !isOld($0.value) } }
+            threadCaches.forEach { own in own = own.filter { kept[$0.key] != nil && !isOld($0.value) } }
             shared = kept
         }
     }
@@ -62,9 +64,9 @@ public final class SharedCache<Key: Hashable & Sendable, Value: Sendable>: Senda
     func store(_ value: Value, for key: Key, in shared: inout [Key: Value]) {
         if shared.count >= countMax, shared[key] == nil {
             shared.removeAll()
-            used.forEach { $0.removeAll() }
+            threadCaches.forEach { $0.removeAll() }
         }
         shared[key] = value
-        used.withOwn { $0[key] = value }
+        threadCaches.withLocal { $0[key] = value }
     }
 }

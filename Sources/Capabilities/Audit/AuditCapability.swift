@@ -3,13 +3,13 @@ package import ArgumentParser
 package import Operator
 package import State
 
-/// The audit trail: anchoring, forwarding and searching it, also with the API of CloudTrail.
+/// The audit trail capability: anchoring, forwarding and search, including CloudTrail's API.
 ///
-/// The executable starts ``NodeAudit`` before every capability, so that the trail begins before anything else happens.
+/// The executable starts ``NodeAudit`` before any capability, so that recording begins before anything else happens.
 package struct AuditCapability: Capability, RemovalObserver {
     package static var state: StateDescription { .none }
     package static var services: [Service] {
-        [.cloudTrail, .looks(SearchAuditRecords.self, GetSecretUsage.self, GetAuditCost.self, VerifyAuditTrail.self)]
+        [.cloudTrail, .adminQueries(SearchAuditRecords.self, GetSecretUsage.self, GetAuditCost.self, VerifyAuditTrail.self)]
     }
     package static var commands: [any ParsableCommand.Type] { [AuditCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
@@ -35,7 +35,7 @@ package struct AuditCapability: Capability, RemovalObserver {
 
     package func makeComponents() -> [any Component] { [SharedVerification(on: node)] }
     package func serve(_ services: Services) -> [any LeaderTask] { [] }
-    package func prepareRemoval(of node: UInt64) async throws -> [String] { try await handler.copier.save(from: node) }
+    package func prepareRemoval(of node: UInt64) async throws -> [String] { try await handler.copier.copyBeforeRemoval(from: node) }
 
     package func addMetrics(to page: inout MetricsPage) {
         audit?.addMetrics(to: &page)

@@ -4,28 +4,28 @@ package import CommandLine
 
 /// The settings of the audit trail; docs/run/audit.md explains them.
 package struct AuditSettings: Sendable {
-    /// Whether the node records whatever the cluster's switch says.
-    let isFixed: Bool
+    /// Whether the node always records, regardless of the cluster-wide audit switch.
+    let isAlwaysOn: Bool
     let failureMode: Trail.FailureMode
     let retention: Retention
     var sinks: [any AuditSink] = []
 
-    /// - Returns: Nil if the node keeps no trail, whatever the cluster's switch says.
+    /// - Returns: Nil if the node never keeps a trail, regardless of the cluster-wide audit switch.
     package init?(_ source: SettingsSource) throws(CommandFailure) {
         failureMode = try source.read("audit-on-failure", Self.failureMode) ?? .refuse
         retention = try Retention(source)
-        let authorities = try source.read("audit-ca-file", Reader.file)
-        let authorization = try source.read("audit-sink-authorization-file", Reader.file)
-        let certificate = try source.read("audit-certificate-file", Reader.file)
-        let key = try source.read("audit-key-file", Reader.file)
+        let authorities = try source.read("audit-ca-file", SettingParser.file)
+        let authorization = try source.read("audit-sink-authorization-file", SettingParser.file)
+        let certificate = try source.read("audit-certificate-file", SettingParser.file)
+        let key = try source.read("audit-key-file", SettingParser.file)
         var tls = ClientTLS(authorities: authorities, advice: "see audit-ca-file")
         if let certificate, let key { tls.identity = (certificate, key) }
-        if let address = try source.read("audit-syslog", Reader.address) { sinks.append(SyslogSink(address: address, tls: tls)) }
+        if let address = try source.read("audit-syslog", SettingParser.address) { sinks.append(SyslogSink(address: address, tls: tls)) }
         if let url = try source.read("audit-sink", Self.url) { sinks.append(HTTPSink(url: url, tls: tls, authorizationFile: authorization)) }
-        let archive = try source.read("audit-archive-url", S3Address.read)
-        let isOn = try source.read("audit", Reader.flag)
+        let archive = try source.read("audit-archive-url", S3Address.parse)
+        let isOn = try source.read("audit", SettingParser.flag)
         guard isOn != false else { return nil }
-        isFixed = isOn == true
+        isAlwaysOn = isOn == true
         if let archive { sinks.append(ArchiveSink(folder: S3Folder(archive, try S3Settings(source)))) }
         if let authorities { _ = try TextFile.readPEM(authorities) }
         if let authorization { _ = try HTTPSink.authorization(in: authorization) }
@@ -37,23 +37,23 @@ package struct AuditSettings: Sendable {
         }
     }
 
-    private static func failureMode(_ text: String) throws(Objection) -> Trail.FailureMode {
-        guard let mode = Trail.FailureMode(rawValue: text.trimmed) else { throw Objection("is neither refuse nor continue") }
+    private static func failureMode(_ text: String) throws(InvalidValue) -> Trail.FailureMode {
+        guard let mode = Trail.FailureMode(rawValue: text.trimmed) else { throw InvalidValue("is neither refuse nor continue") }
         return mode
     }
 
-    private static func url(_ text: String) throws(Objection) -> HTTPSURL {
-        guard let url = HTTPSURL(text.trimmed) else { throw Objection("is not an address like https://logs.example.org/conclave") }
+    private static func url(_ text: String) throws(InvalidValue) -> HTTPSURL {
+        guard let url = HTTPSURL(text.trimmed) else { throw InvalidValue("is not an address like https://logs.example.org/conclave") }
         return url
     }
 }
 
 extension Retention {
-    /// Also of a node with `audit: false`, which keeps copies all the same.
+    /// Also used on a node with `audit: false`, which still keeps copies of other nodes' trails.
     package init(_ source: SettingsSource) throws(CommandFailure) {
         self.init()
-        if let count = try source.read("audit-keep-days", Reader.number(in: 1...36_500)) { days = count }
-        if let count = try source.read("audit-keep-bytes", Reader.number(in: 1...(1 << 50))) { byteCount = count }
-        copyByteCount = try source.read("audit-copy-keep-bytes", Reader.number(in: 0...(1 << 50)))
+        if let count = try source.read("audit-keep-days", SettingParser.number(in: 1...36_500)) { days = count }
+        if let count = try source.read("audit-keep-bytes", SettingParser.number(in: 1...(1 << 50))) { byteCount = count }
+        copyByteCount = try source.read("audit-copy-keep-bytes", SettingParser.number(in: 0...(1 << 50)))
     }
 }

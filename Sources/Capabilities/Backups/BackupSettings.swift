@@ -4,16 +4,16 @@ internal import Operator
 
 /// The settings of a node that scheduled snapshots depend on.
 package struct BackupSettings: Sendable {
-    /// From `snapshot-directory` or `snapshot-url`. Without one this node saves no snapshot.
+    /// From `snapshot-directory` or `snapshot-url`. If neither is set, this node saves no snapshots.
     let store: (any SnapshotStore)?
     let dataDirectory: String
     let sealKeyFile: String
-    /// What a draft or a drill must leave free beside the data.
+    /// The disk space that a temporary snapshot file or a drill must leave free next to the node's data.
     let reserveFreeByteCount: Int
 
     package init(_ source: SettingsSource, dataDirectory: String, sealKeyFile: String, reserveFreeByteCount: Int) throws(CommandFailure) {
         (self.dataDirectory, self.sealKeyFile, self.reserveFreeByteCount) = (dataDirectory, sealKeyFile, reserveFreeByteCount)
-        switch (try source.read("snapshot-directory", Self.directory), try source.read("snapshot-url", S3Address.read)) {
+        switch (try source.read("snapshot-directory", Self.directory), try source.read("snapshot-url", S3Address.parse)) {
         case (nil, nil): store = nil
         case (let path?, nil): store = DirectoryStore(address: path)
         case (nil, let address?):
@@ -24,8 +24,8 @@ package struct BackupSettings: Sendable {
         }
     }
 
-    private static func directory(_ text: String) throws(Objection) -> String {
-        guard !S3Address.isMeant(by: text) else { throw Objection("is no directory; give it as snapshot-url") }
-        return try Reader.path(text)
+    private static func directory(_ text: String) throws(InvalidValue) -> String {
+        guard !S3Address.isMeant(by: text) else { throw InvalidValue("is not a directory; give it as snapshot-url") }
+        return try SettingParser.path(text)
     }
 }

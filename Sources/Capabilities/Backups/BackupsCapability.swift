@@ -6,10 +6,11 @@ package import Operator
 package import State
 internal import Telemetry
 
-/// Snapshots in files or in S3: saved by hand or by a schedule, proved, and restored. The executable prepares the ``BackupSettings``.
+/// Saves snapshots to files or S3, manually or on a schedule, tests that they can be restored, and restores them. The
+/// executable prepares the ``BackupSettings``.
 package struct BackupsCapability<Main: Program>: Capability {
     package static var state: StateDescription { BackupsState.description }
-    package static var services: [Service] { [.looks(ListSnapshots.self, DescribeBackups.self)] }
+    package static var services: [Service] { [.adminQueries(ListSnapshots.self, DescribeBackups.self)] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [SnapshotCommands.Group<Main>.self] }
 
@@ -17,21 +18,21 @@ package struct BackupsCapability<Main: Program>: Capability {
         [
             AdminRoute(BackupRequest.self) { try await $0.handler.answer($1) },
             AdminRoute(RestoreRequest.self) { try await $0.handler.answer($1) },
-            .look(ListSnapshots.self),
+            .adminQuery(ListSnapshots.self),
         ]
     }
 
     private let node: NodeContext
     private let snapshots: SharedSnapshots
-    private let directory: DirectoryWatch
+    private let storeMonitor: SnapshotStoreMonitor
     private let tasks: [Task<Void, Never>]
     private var handler: BackupHandler { BackupHandler(member: node.member, snapshots: snapshots) }
 
     package init(on node: NodeContext) {
         self.node = node
         snapshots = SharedSnapshots(store: node.store, settings: node.prepared(BackupSettings.self), logger: node.logger)
-        directory = DirectoryWatch(snapshots, on: node.member.node.id, dataDirectory: node.directory.path)
-        tasks = [Task { await RootSealTask(node: node).run() }, Task { [directory] in await directory.run() }]
+        storeMonitor = SnapshotStoreMonitor(snapshots, on: node.member.node.id, dataDirectory: node.directory.path)
+        tasks = [Task { await RootSealTask(node: node).run() }, Task { [storeMonitor] in await storeMonitor.run() }]
     }
 
     package func makeComponents() -> [any Component] { [] }
@@ -41,7 +42,8 @@ package struct BackupsCapability<Main: Program>: Capability {
     }
 
     package func addMetrics(to page: inout MetricsPage) {
-        // Of the schedule, as every node knows it. What was never done is as old as the schedule.
+        // These metrics come from the replicated state, so all nodes agree. Work that was never done counts as old as
+        // the schedule.
         guard let backups = try? node.store.backups() else { return }
         page.add(
             "conclave_snapshot_interval_seconds", .gauge, "Time between two scheduled snapshots; 0 without a schedule.",
@@ -54,7 +56,7 @@ package struct BackupsCapability<Main: Program>: Capability {
 
     package func findings() async throws -> [Finding] {
         let backups = try node.store.backups()
-        return backups.findings(at: WallClock.now, hasDirectory: snapshots.settings.store != nil) + directory.findings
+        return backups.findings(at: WallClock.now, hasDirectory: snapshots.settings.store != nil) + storeMonitor.findings
             + snapshots.pruningFindings(backups)
     }
 

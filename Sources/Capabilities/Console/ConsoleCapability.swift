@@ -4,7 +4,7 @@ internal import CommandLine
 package import Operator
 package import State
 
-/// The pages of the console, and what they call.
+/// Provides the web console's pages and the operations that they call.
 package struct ConsoleCapability: Capability {
     package static var state: StateDescription { .none }
     package static var services: [Service] { [.conclaveCluster] }

@@ -1,5 +1,7 @@
-// The files of pages/, as part of the executable. The compiler reads them as it reads headers, so a changed one is built in anew.
-// A new file needs its lines here. #embed needs LLVM 19, which Swift has since 6.1: github.com/swiftlang/llvm-project/issues/9939.
+// Embeds the files in pages/ in the executable. The compiler tracks them like headers, so changing one triggers a
+// rebuild.
+// Add an entry here for each new file. #embed needs LLVM 19, which Swift has since 6.1:
+// github.com/swiftlang/llvm-project/issues/9939.
 
 #include "files.h"
 

@@ -9,12 +9,14 @@ internal import SignIn
 internal import State
 internal import Synchronization
 
-/// Finds stored Deny statements with a condition that no request can meet. AWS accepts such policies, so they cannot be refused.
+/// Finds stored Deny statements with a condition that no request can meet. AWS accepts such policies, so Conclave
+/// cannot reject them.
 final class DenyFindings: Sendable {
     static let code = "deny-never-applies"
 
     private let node: NodeContext
-    /// The ARNs of the secrets with such a policy, by the key of the policy's row. To find one takes a walk over all secrets.
+    /// Caches the ARNs of secrets with such a policy, by the policy's row key, because finding one requires a scan of
+    /// all secrets.
     private let secrets = Mutex<[[UInt8]: SecretARN]>([:])
 
     private var store: StateStore { node.store }
@@ -37,9 +39,9 @@ final class DenyFindings: Sendable {
             }.filter { try !$0.deny.condition.canHold(under: signIn, issuers: try issuers()) }
         }
         var findings = try rows(of: IdentityPolicies.self).compactMap(\.deny.finding) + rows(of: KeyPolicies.self).compactMap(\.deny.finding)
-        let ofSecrets = try rows(of: SecretPolicies.self)
-        let arns = try arns(ofPolicyRows: Set(ofSecrets.map(\.key)))
-        for (key, deny) in ofSecrets {
+        let secretDenies = try rows(of: SecretPolicies.self)
+        let arns = try arns(ofPolicyRows: Set(secretDenies.map(\.key)))
+        for (key, deny) in secretDenies {
             guard let arn = arns[key] else { continue }
             findings.append(deny.finding(subject: "\(arn)", owner: .secret(arn.account, arn: "\(arn)")))
         }
@@ -54,12 +56,12 @@ final class DenyFindings: Sendable {
     }
 }
 
-/// A policy in a row of some table.
-private struct StoredPolicy {
+/// A policy read from a table row.
+private struct PolicyInRow {
     let policy: Policy
-    /// For a sentence: `its trust policy`.
-    let words: String
-    /// Nil if the row does not tell.
+    /// How sentences refer to the policy, such as `its trust policy`.
+    let label: String
+    /// Nil if the row does not identify the policy's holder.
     var holder: Holder?
 
     struct Holder: Hashable {
@@ -70,48 +72,48 @@ private struct StoredPolicy {
 
 private protocol PolicyTable {
     static var table: TableDescription { get }
-    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws -> [StoredPolicy]
+    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws -> [PolicyInRow]
 }
 
 private enum IdentityPolicies: PolicyTable {
     static var table: TableDescription { .identities }
 
-    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws -> [StoredPolicy] {
+    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws -> [PolicyInRow] {
         let accountByteCount = MemoryLayout<UInt64>.size
         guard let account = StateKeys.number(decoding: key.span.bytes.extracting(first: accountByteCount)).flatMap({ AccountID(rawValue: $0) }),
             let content = try store.open(store.tables.identities, key: key.span.bytes, in: txn),
             let row = RowPolicies(key: Array(key.dropFirst(accountByteCount)), content: content)
         else { return [] }
-        let holder = StoredPolicy.Holder(account: account, arn: "arn:\(store.scope.partition):iam::\(account):\(row.resource)")
-        return row.policies.map { StoredPolicy(policy: $0.policy, words: $0.words, holder: holder) }
+        let holder = PolicyInRow.Holder(account: account, arn: "arn:\(store.scope.partition):iam::\(account):\(row.resource)")
+        return row.policies.map { PolicyInRow(policy: $0.policy, label: $0.words, holder: holder) }
     }
 }
 
 private enum KeyPolicies: PolicyTable {
     static var table: TableDescription { .keys }
 
-    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws -> [StoredPolicy] {
+    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws -> [PolicyInRow] {
         guard let key = try store.key(inRow: key, txn), let policy = try? Policy(stored: key.policy, for: .key) else { return [] }
-        return [StoredPolicy(policy: policy, words: "the key's policy", holder: .init(account: key.id.account, arn: key.id.arn(in: store.scope)))]
+        return [PolicyInRow(policy: policy, label: "the key's policy", holder: .init(account: key.id.account, arn: key.id.arn(in: store.scope)))]
     }
 }
 
 private enum SecretPolicies: PolicyTable {
     static var table: TableDescription { .policies }
 
-    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws -> [StoredPolicy] {
+    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws -> [PolicyInRow] {
         guard let text = try store.open(store.tables.policies, key: key.span.bytes, in: txn),
             let policy = try? Policy(stored: String(decoding: text, as: UTF8.self), for: .resource)
         else { return [] }
-        return [StoredPolicy(policy: policy, words: "the secret's policy")]
+        return [PolicyInRow(policy: policy, label: "the secret's policy")]
     }
 }
 
-/// A Deny that cannot apply, or only under some settings of sign-in and of identity providers.
+/// A Deny that can never apply, or applies only under certain sign-in and identity provider settings.
 private struct IneffectiveDeny<Source: PolicyTable>: RowGroup {
     let condition: DenyCondition
-    let words: String
-    let holder: StoredPolicy.Holder?
+    let policyLabel: String
+    let holder: PolicyInRow.Holder?
 
     static var table: TableDescription { Source.table }
 
@@ -119,10 +121,10 @@ private struct IneffectiveDeny<Source: PolicyTable>: RowGroup {
         var groups: [Self: Timestamp] = [:]
         for stored in try Source.policies(inRow: key, of: store, txn) {
             for condition in stored.policy.denyConditions where !condition.canHold(under: nil, issuers: []) {
-                // A trust policy can ask for every claim of the tokens that it admits.
+                // A trust policy can test any claim of the tokens that it admits.
                 let isClaim = stored.policy.use == .trust && !condition.key.hasServicePrefix
                 if isClaim, condition.isSatisfiable, stored.policy.admitsIssuer(of: condition.key) { continue }
-                groups[Self(condition: condition, words: stored.words, holder: stored.holder)] = Timestamp(millisecondsSince1970: 0)
+                groups[Self(condition: condition, policyLabel: stored.label, holder: stored.holder)] = Timestamp(millisecondsSince1970: 0)
             }
         }
         return groups
@@ -145,16 +147,16 @@ private struct IneffectiveDeny<Source: PolicyTable>: RowGroup {
             }
         return Finding(
             DenyFindings.code, .warning, subject: subject, owner: owner,
-            text: "The Deny in statement \(condition.statement.prefix(100)) of \(words) never applies. It needs \(condition.text.prefix(300)), "
+            text: "The Deny in statement \(condition.statement.prefix(100)) of \(policyLabel) never applies. It needs \(condition.text.prefix(300)), "
                 + "but \(cause).",
             advice: "Correct the condition, or remove the statement. Until then it forbids nothing.", isConfidential: true)
     }
 }
 
 extension DenyCondition {
-    /// - Parameter issuers: All that callers may have a token of.
+    /// - Parameter issuers: All issuers whose tokens callers may have.
     fileprivate func canHold(under signIn: SignInSettings?, issuers: @autoclosure () throws -> [Issuer]) rethrows -> Bool {
         guard isSatisfiable, key.canBePresent(under: signIn) else { return false }
-        return try key.hasServicePrefix || key.dependsOnSignIn || issuers().contains { $0.claim(askedBy: key) != nil }
+        return try key.hasServicePrefix || key.dependsOnSignIn || issuers().contains { $0.claim(referencedBy: key) != nil }
     }
 }

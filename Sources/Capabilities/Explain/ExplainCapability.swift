@@ -4,17 +4,17 @@ package import Operator
 internal import Processes
 package import State
 
-/// Says why a call is allowed or refused, and what would change that.
+/// Explains why a call is allowed or refused, and what would change that.
 package struct ExplainCapability: Capability {
     package static var state: StateDescription { .none }
-    package static var services: [Service] { [.looks(ExplainAccess.self, ListSecretAccess.self), .conclaveOwnRights] }
+    package static var services: [Service] { [.adminQueries(ExplainAccess.self, ListSecretAccess.self), .conclaveOwnRights] }
     package static var commands: [any ParsableCommand.Type] { [AccessCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
 
     package static var requests: [AdminRoute<Self>] {
         [
-            AdminRoute(AccessQuestion.self) { AdminHandler.Answer(json: try await $1.answer(by: try $0.node.services())) },
-            .look(ListSecretAccess.self),
+            AdminRoute(AccessQuery.self) { AdminHandler.Answer(json: try await $1.answer(by: try $0.node.services())) },
+            .adminQuery(ListSecretAccess.self),
         ]
     }
 
@@ -26,6 +26,6 @@ package struct ExplainCapability: Capability {
     package func makeComponents() -> [any Component] { [ResourceFindings<Self>(codes: [DenyFindings.code]) { [denies] _ in try denies.all() }] }
     package func serve(_ services: Services) -> [any LeaderTask] { [] }
     package func addMetrics(to page: inout MetricsPage) {}
-    package func findings() async throws -> [Finding] { try await blocking { try denies.all() } }
+    package func findings() async throws -> [Finding] { try await runBlocking { try denies.all() } }
     package func close() async {}
 }

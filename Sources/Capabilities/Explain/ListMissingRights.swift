@@ -11,22 +11,23 @@ internal import State
 
 extension Service {
     static let conclaveOwnRights = Service(
-        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [ListMissingRights.self], writes: .behindBarrier,
+        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [ListMissingRights.self], writes: .afterBarrier,
         recorded: RecordedParameters(""), secretMembers: [], components: [])
 }
 
-/// Tells a caller which of some calls would surely be refused, so that the console can disable their buttons.
+/// Tells a caller which of the given calls would certainly be refused, so that the console can disable their buttons.
 ///
-/// It needs no right, since it tells only what trying would tell. Nothing relies on its answer: each real call is decided by itself.
+/// It needs no permission, since it reveals only what trying the calls would. Nothing relies on its answer: each real
+/// call is authorized separately.
 enum ListMissingRights: Operation {
     static let name = "ListMissingRights"
     static let cost = CostClass.query
     static let isReadOnly = true
-    static let decidesItself = true
+    static let isSelfAuthorizing = true
 
-    struct Question: InputStructure {
+    struct Query: InputStructure {
         let action: String
-        /// Nil for anything, such as a secret whose name is not chosen yet.
+        /// Nil for any resource, such as a secret whose name is not chosen yet.
         let resource: String?
 
         init(reading members: inout Members) {
@@ -36,20 +37,20 @@ enum ListMissingRights: Operation {
     }
 
     struct Input: InputStructure {
-        let questions: [Question]
+        let questions: [Query]
 
-        init(reading members: inout Members) { questions = members.required("Questions", StructureListShape(Question.self, count: 1...100)) }
+        init(reading members: inout Members) { questions = members.required("Questions", StructureListShape(Query.self, count: 1...100)) }
     }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         try call.upToDateDirectory().flatMap { _ throws(APIError) in
-            let (check, itself) = (try call.services.authorizer.check(.any, call), Action("conclave:\(name)"))
-            if try check.isDenied(itself) { try check.require(itself) }
+            let (check, ownAction) = (try call.services.authorizer.check(.any, call), Action("conclave:\(name)"))
+            if try check.isDenied(ownAction) { try check.require(ownAction) }
             return try call.offload {
                 let answers = try call.services.authorizer.withStableRights(of: call) { rights throws(APIError) in
-                    let caller = try OwnRights(of: call, rights)
+                    let caller = try CallerRightsChecker(of: call, rights)
                     do { return try input.questions.map { try answer($0, caller) } } catch { throw APIError(error) }
                 }
                 return PlainOutput { $0.member("Answers", objects: answers) }.encoded
@@ -57,14 +58,14 @@ enum ListMissingRights: Operation {
         }
     }
 
-    static func needsNoRight(_ record: AuditFields) -> Bool { true }
+    static func isUnprivileged(_ record: AuditFields) -> Bool { true }
 
     static func encode(_ output: ByteBuffer, _ call: Call) -> ByteBuffer { output }
 
-    private static func answer(_ question: Question, _ caller: OwnRights) throws -> PlainOutput {
-        let action: AskedAction
+    private static func answer(_ question: Query, _ caller: CallerRightsChecker) throws -> PlainOutput {
+        let action: QueriedAction
         do throws(OperatorError) {
-            action = try AskedAction(question.action, on: question.resource ?? "*", among: caller.call.services.offered)
+            action = try QueriedAction(question.action, on: question.resource ?? "*", among: caller.call.services.offered)
         } catch {
             return PlainOutput { $0.member("Problem", "\(error)") }
         }
@@ -73,98 +74,100 @@ enum ListMissingRights: Operation {
     }
 }
 
-/// The rights of a real caller, with its session's policies, its tags and its address.
-private struct OwnRights: Sendable {
+/// Evaluates the rights of the actual caller, including its session policies, tags and source address.
+private struct CallerRightsChecker: Sendable {
     private static let describe = Action("secretsmanager:DescribeSecret")
 
     let call: Call
     private let rights: CallerRights
-    private let asked: AskedCaller
+    private let queriedCaller: QueriedCaller
 
     init(of call: Call, _ rights: CallerRights) throws(APIError) {
         guard let account = try call.services.identities.current(call.account) else { throw .unrecognizedClient }
-        (self.call, self.rights, asked) = (call, rights, AskedCaller(of: call, in: account))
+        (self.call, self.rights, queriedCaller) = (call, rights, QueriedCaller(of: call, in: account))
     }
 
-    /// - Returns: Nil if the call may be allowed.
-    func missingRight(for action: AskedAction, on text: String?) throws -> String? {
-        guard let text = action.isGeneral ? "*" : text else { return isAllowedSomewhere(action) ? nil : action.action.name }
-        let resource: AskedResource
-        do { resource = try AskedResource(text, for: action, by: asked, call.services) } catch is OperatorError { return nil }
-        // What another account has decided is not for this caller to survey.
+    /// - Returns: The name of a missing permission, or nil if the call may be allowed.
+    func missingRight(for action: QueriedAction, on text: String?) throws -> String? {
+        guard let text = action.isAccountLevel ? "*" : text else { return isAllowedSomewhere(action) ? nil : action.action.name }
+        let resource: QueriedResource
+        do { resource = try QueriedResource(text, for: action, by: queriedCaller, call.services) } catch is OperatorError { return nil }
+        // Do not let the caller probe the policies of another account.
         guard resource.name.account == call.principal.account else { return nil }
         guard let absent = resource.asIfAbsent(in: call.services.scope) else { return try firstMissing(for: action, on: resource) }
-        // A secret has no say in a call that is not done to a secret.
+        // A secret's policy and tags do not affect a call that does not target a secret.
         guard action.needsSecret || action.isAboutSecrets else { return try firstMissing(for: action, on: absent) }
         guard let missing = try firstMissing(for: action, on: resource) else { return nil }
-        // As in the real call, whoever would be refused without the secret hears the words for that.
+        // As in a real call, a caller who would also be refused if the secret did not exist gets that refusal instead.
         return try firstMissing(for: action, on: absent) ?? missing
     }
 
-    private func firstMissing(for action: AskedAction, on resource: AskedResource) throws -> String? {
-        let needed = [action.action] + (action.companion.map { [Action($0)] } ?? [])
+    private func firstMissing(for action: QueriedAction, on resource: QueriedResource) throws -> String? {
+        let needed = [action.action] + (action.additionalAction.map { [Action($0)] } ?? [])
         return try needed.first { try !mayBeAllowed($0, as: action, on: resource) }?.name
     }
 
-    private func isAllowedSomewhere(_ action: AskedAction) -> Bool {
+    private func isAllowedSomewhere(_ action: QueriedAction) -> Bool {
         if action.needsNoAllow || action.needsNoPermission { return true }
         let policies = rights.policies
         let limits = [policies.permissionsBoundary, policies.session].compactMap { $0 }
         return (call.principal.isRoot ? limits : limits + [policies.identity]).allSatisfy {
-            !CallerPolicies(identity: $0).reach(of: action.action).isEmpty
+            !CallerPolicies(identity: $0).allowedResourcePrefixes(of: action.action).isEmpty
         }
     }
 
-    private func mayBeAllowed(_ right: Action, as action: AskedAction, on resource: AskedResource) throws -> Bool {
+    private func mayBeAllowed(_ right: Action, as action: QueriedAction, on resource: QueriedResource) throws -> Bool {
         let (decision, dependsOnRequest) = decide(right, as: action, on: resource)
         if decision.isAllowed || action.needsNoAllow && !decision.isForbidden { return true }
         if let absent = resource.asIfAbsent(in: call.services.scope), !decide(Self.describe, as: action, on: resource).decision.isAllowed {
-            // A condition that the secret's policy or tags bring into play must not show that the secret exists, unless trying would.
+            // A condition that involves the secret's policy or tags must not reveal that the secret exists, unless a
+            // real call would.
             let unseen = decide(right, as: action, on: absent)
             if unseen.decision.isAllowed ? dependsOnRequest : unseen.dependsOnRequest { return true }
         } else if dependsOnRequest {
             guard let policy = resource.policy, policy.hasDeny else { return true }
-            // The condition of a Deny must not show a caller whom nothing allows that the resource exists.
+            // A Deny's condition must not reveal that the resource exists to a caller who has no Allow.
             let best = decide(right, as: action, on: resource, by: policy.withoutDenies)
             if best.decision.isAllowed || best.dependsOnRequest { return true }
         }
         guard let key = resource.key else { return Authorizer.isLockoutExemption(right, of: call.principal, resource.name) }
-        // A grant may allow it.
+        // A KMS grant may allow the call.
         return try Authorizer.isLockoutExemption(right, of: call.principal, to: key)
-            || KeyCheck(asked, rights, key, KeyUse(context: nil)).decide(right).isAllowed
+            || KeyCheck(queriedCaller, rights, key, KeyUse(context: nil)).decide(right).isAllowed
     }
 
-    /// - Parameter policy: In place of the resource's own.
+    /// - Parameter policy: Overrides the resource's own policy.
     private func decide(
-        _ right: Action, as action: AskedAction, on resource: AskedResource, by policy: Policy? = nil
+        _ right: Action, as action: QueriedAction, on resource: QueriedResource, by policy: Policy? = nil
     ) -> (decision: Decision, dependsOnRequest: Bool) {
         let facts = RequestFacts(call: call, rights: rights, resource: resource.secretFacts) { _ in nil }
         var dependsOnRequest = false
         let request = AccessRequest(caller: rights.caller, action: right, resource: resource.name)
         let decision = rights.policies.decide(request, resourcePolicy: policy ?? resource.policy) { key in
             let value = resource.value(key) ?? facts.value(key)
-            if value == nil, key.mayComeWithRequest(isOfNewOrKey: action.makesSomething || resource.key != nil) { dependsOnRequest = true }
-            // PutParameter makes or overwrites: the tags of a parameter that is there must not show that it is.
-            if action.makesSomething, resource.guided != nil, case .resourceTag = key { dependsOnRequest = true }
+            if value == nil, key.mayComeWithRequest(hasUnknownTags: action.createsResource || resource.key != nil) { dependsOnRequest = true }
+            // PutParameter creates or overwrites, so the tags of an existing parameter must not reveal that it exists.
+            if action.createsResource, resource.guided != nil, case .resourceTag = key { dependsOnRequest = true }
             return value
         }
         return (decision, dependsOnRequest)
     }
 }
 
-extension AskedAction {
-    fileprivate var makesSomething: Bool { action.name.contains(":Create") || action.name == "ssm:PutParameter" }
+extension QueriedAction {
+    fileprivate var createsResource: Bool { action.name.contains(":Create") || action.name == "ssm:PutParameter" }
 }
 
 extension ConditionKey {
-    /// Whether a real request may have a value for it that the question lacks.
+    /// Whether a real request may have a value for this key that the query lacks.
     ///
-    /// - Parameter isOfNewOrKey: Whether the resource's tags are unknown here: it is not made yet, or it is a KMS key.
-    fileprivate func mayComeWithRequest(isOfNewOrKey: Bool) -> Bool {
+    /// - Parameter hasUnknownTags: Whether the resource's tags are unknown here, because it does not exist yet or is a
+    ///   KMS key.
+    fileprivate func mayComeWithRequest(hasUnknownTags: Bool) -> Bool {
         switch self {
         case .known(.tagKeys), .requestTag, .other, .permissionsBoundary: true
         case .known(let key): !key.rawValue.hasPrefix("aws:")
-        case .resourceTag: isOfNewOrKey
+        case .resourceTag: hasUnknownTags
         case .principalTag: false
         }
     }

@@ -26,7 +26,7 @@ package struct IAMCapability: Capability {
     package func serve(_ services: Services) -> [any LeaderTask] { [] }
     package func addMetrics(to page: inout MetricsPage) {}
     package func findings() async throws -> [Finding] {
-        try await blocking { try OpenRoles.findings(in: handler.node.store) }
+        try await runBlocking { try OpenRoles.findings(in: handler.node.store) }
     }
     package func close() async {}
 }

@@ -5,7 +5,7 @@ internal import Node
 package import Operator
 package import State
 
-/// Keys that accounts manage themselves, with the API of AWS KMS.
+/// Customer-managed keys, served through the AWS KMS API.
 package struct KMSCapability: Capability {
     package static var state: StateDescription { KMSState.description }
     package static var services: [Service] { [.kms] }
@@ -17,7 +17,7 @@ package struct KMSCapability: Capability {
 
     package init(on node: NodeContext) { self.node = node }
 
-    package func makeComponents() -> [any Component] { [KeyDirectory(store: node.store, applier: node.member.node.applier)] }
+    package func makeComponents() -> [any Component] { [KMSKeyCache(store: node.store, applier: node.member.node.applier)] }
     package func serve(_ services: Services) -> [any LeaderTask] { [KeySweeper(logger: node.logger)] }
     package func addMetrics(to page: inout MetricsPage) {}
     package func findings() async throws -> [Finding] { [] }

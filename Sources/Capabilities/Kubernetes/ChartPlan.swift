@@ -1,56 +1,60 @@
 package import CommandLine
 internal import FoundationEssentials
 
-/// What the Helm chart tells each of its containers, as JSON in the variable `CONCLAVE_KUBERNETES`. See `Deploy/helm/conclave/templates/_plan.tpl`.
+/// The configuration that the Helm chart passes to each of its containers, as JSON in the variable
+/// `CONCLAVE_KUBERNETES`. See `Deploy/helm/conclave/templates/_plan.tpl`.
 package struct ChartPlan: Decodable, Sendable {
-    /// A part of the cluster's configuration that is kept in the replicated state, and so is set by commands.
+    /// A part of the cluster's configuration that lives in the replicated state, and therefore has to be set by running
+    /// commands.
     struct Step: Decodable, Sendable {
-        /// In a command, this argument stands for the issuer of Kubernetes' tokens.
+        /// A placeholder argument that is replaced with the issuer of Kubernetes service account tokens.
         static let issuerArgument = "{issuer}"
 
         let name: String
-        /// Arguments of `conclave`.
+        /// The argument lists with which to run `conclave`.
         let commands: [[String]]
         /// Files that the commands read. The step runs again when one changes.
         var files: [String]?
-        /// True if the commands switch off what an earlier plan switched on. What an operator has switched on by hand stays on.
+        /// True if the commands disable something that an earlier plan enabled. Anything an operator enabled by hand
+        /// stays enabled.
         var reverts: Bool?
-        /// The shared seal that the commands add. It takes the place of each node's seal `file`.
+        /// The shared seal that the commands add. It replaces each node's `file` seal.
         var seal: String?
     }
 
-    /// The URL of Kubernetes' API server.
+    /// The URL of the Kubernetes API server.
     let server: String
-    /// A folder with the files `token` and `ca.crt` for that server.
+    /// A directory with the `token` and `ca.crt` files for the API server.
     let credentials: String
     let namespace: String
-    /// Of the release, and of its StatefulSet.
+    /// The name of the release and of its StatefulSet.
     let name: String
     let steps: [Step]
-    /// The values that only a new cluster takes. The account is empty if any will do.
+    /// `region` and `account` apply only when a cluster is created. An empty account means that any account is
+    /// acceptable.
     let region: String?
     let account: String?
-    /// The JSON itself.
+    /// The JSON that the plan was decoded from.
     private(set) var text = ""
 
     private enum CodingKeys: CodingKey { case server, credentials, namespace, name, steps, region, account }
 
     init(_ text: String) throws(CommandFailure) {
         guard let plan = try? JSONDecoder().decode(Self.self, from: Data(text.utf8)) else {
-            throw CommandFailure(description: "\(Variables.kubernetes) is not what the Helm chart sets; use the chart of this release")
+            throw CommandFailure(description: "\(EnvironmentVariables.kubernetes) is not what the Helm chart sets; use the chart of this release")
         }
         self = plan
         self.text = text
     }
 
-    /// Nil outside the chart.
-    package static func given() throws(CommandFailure) -> ChartPlan? {
-        guard let text = Variables.text(Variables.kubernetes) else { return nil }
+    /// Reads the plan from the environment. Returns nil if the process was not started by the chart.
+    package static func fromEnvironment() throws(CommandFailure) -> ChartPlan? {
+        guard let text = EnvironmentVariables.text(EnvironmentVariables.kubernetes) else { return nil }
         return try ChartPlan(text)
     }
 
     static func required() throws(CommandFailure) -> ChartPlan {
-        guard let plan = try given() else { throw CommandFailure(description: "only the Helm chart runs this command; see 'helm install --help'") }
+        guard let plan = try fromEnvironment() else { throw CommandFailure(description: "only the Helm chart runs this command; see 'helm install --help'") }
         return plan
     }
 
@@ -59,28 +63,28 @@ package struct ChartPlan: Decodable, Sendable {
         throw CommandFailure(description: "the cluster's region is \(actual), and cannot change to \(region); set region to \(actual)")
     }
 
-    /// Any of the cluster's accounts will do, since an adopted cluster may have several.
+    /// Checks that the plan's account is one of the cluster's. An adopted cluster may have several.
     func check(accounts actual: [String]) throws(CommandFailure) {
         guard let account, !account.isEmpty, !actual.contains(account) else { return }
         let listed = actual.isEmpty ? "none" : actual.prefix(3).joined(separator: ", ") + (actual.count > 3 ? " and others" : "")
         throw CommandFailure(description: "only a new cluster gets the account \(account), and this one has \(listed); leave account empty")
     }
 
-    /// The number of the pod with this name; nil if it is none of the StatefulSet.
+    /// The ordinal of the pod with this name; nil if the pod is not part of the StatefulSet.
     func ordinal(ofPod pod: some StringProtocol) -> Int? {
         guard pod.hasPrefix(name + "-"), let number = Int(pod.dropFirst(name.count + 1)), number >= 0 else { return nil }
         return pod == "\(name)-\(number)" ? number : nil
     }
 
-    /// The number of the pod that other nodes dial by this name; nil for a node that runs elsewhere.
+    /// The ordinal of the pod with this peer host name; nil for a node that runs outside the StatefulSet.
     func ordinal(ofHost host: String) -> Int? {
         let service = ".\(name)-nodes"
         return host.hasSuffix(service) ? ordinal(ofPod: host.dropLast(service.count)) : nil
     }
 
-    /// The number of the pod in which this process runs.
+    /// The ordinal of the pod in which this process runs.
     func ownOrdinal() throws(CommandFailure) -> Int {
-        guard let ordinal = Variables.text("POD_NAME").flatMap({ ordinal(ofPod: $0) }) else {
+        guard let ordinal = EnvironmentVariables.text("POD_NAME").flatMap({ ordinal(ofPod: $0) }) else {
             throw CommandFailure(description: "POD_NAME names no pod of the StatefulSet '\(name)'")
         }
         return ordinal

@@ -3,7 +3,8 @@ package import ArgumentParser
 package import Operator
 package import State
 
-/// What the Helm chart needs of the executable, whose image has neither a shell nor kubectl. A node outside the chart does none of it.
+/// Support for the Helm chart, built into the executable because the image has neither a shell nor kubectl. It is
+/// inactive on a node that the chart did not start.
 package struct KubernetesCapability: Capability {
     package static var state: StateDescription { .none }
     package static var services: [Service] { [] }
@@ -11,27 +12,27 @@ package struct KubernetesCapability: Capability {
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var requests: [AdminRoute<Self>] { [] }
 
-    private let releaseKeeper: ReleaseKeeper?
-    private let podKeeper: Task<Void, Never>?
-    private let podFailures: UpkeepFailures
+    private let releaseReconciler: ReleaseReconciler?
+    private let podReconciler: Task<Void, Never>?
+    private let podFailures: ReconcileFailures
 
     package init(on node: NodeContext) {
-        // `serve` does not start with a plan that it cannot read.
-        let plan = try? ChartPlan.given()
-        let failures = UpkeepFailures(logger: node.logger)
-        releaseKeeper = plan.map { ReleaseKeeper(node: node, kubernetes: KubernetesClient(plan: $0), failures: UpkeepFailures(logger: node.logger)) }
-        podKeeper = plan.map { PodKeeper(node: node, plan: $0, failures: failures).start() }
+        // Ignoring the error is safe: `serve` refuses to start with an invalid plan.
+        let plan = try? ChartPlan.fromEnvironment()
+        let failures = ReconcileFailures(logger: node.logger)
+        releaseReconciler = plan.map { ReleaseReconciler(node: node, kubernetes: KubernetesClient(plan: $0), failures: ReconcileFailures(logger: node.logger)) }
+        podReconciler = plan.map { PodReconciler(node: node, plan: $0, failures: failures).start() }
         podFailures = failures
     }
 
     package func makeComponents() -> [any Component] { [] }
-    package func serve(_ services: Services) -> [any LeaderTask] { releaseKeeper.map { [$0] } ?? [] }
+    package func serve(_ services: Services) -> [any LeaderTask] { releaseReconciler.map { [$0] } ?? [] }
     package func addMetrics(to page: inout MetricsPage) {}
-    package func findings() async throws -> [Finding] { podFailures.findings + (releaseKeeper?.failures.findings ?? []) }
-    package func close() async { podKeeper?.cancel() }
+    package func findings() async throws -> [Finding] { podFailures.findings + (releaseReconciler?.failures.findings ?? []) }
+    package func close() async { podReconciler?.cancel() }
 }
 
-/// No person runs these, so the help leaves them out.
+/// Hidden from the help, since only the chart's containers run these commands.
 struct KubernetesCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "kubernetes", abstract: "The commands that the containers of the Helm chart run.", shouldDisplay: false,

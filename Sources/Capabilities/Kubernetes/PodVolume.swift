@@ -3,37 +3,41 @@ internal import FoundationEssentials
 internal import Glibc
 package import Operator
 
-/// A pod's volume: its data directory, and beside that one for a node that is being made and one for a node that was removed.
+/// A pod's volume. It holds the data directory and two siblings: `.new` for a node being created, and `.removed` for a
+/// removed node.
 package struct PodVolume: Sendable {
     let directory: DataDirectory
 
     package init(_ directory: DataDirectory) { self.directory = directory }
 
-    /// Whatever lies in the data directory counts as data, and so does a directory that cannot be read.
+    /// Whether the volume has no data. Any entry in the data directory counts as data, and so does an unreadable
+    /// directory.
     var isEmpty: Bool {
         guard access(directory.path, F_OK) == 0 else { return errno == ENOENT }
         return (try? FileManager.default.contentsOfDirectory(atPath: directory.path))?.isEmpty == true
     }
 
-    /// Makes a node in a directory of its own, which becomes the data directory only when it is whole. An interrupted attempt leaves the volume empty.
+    /// Creates a node in a staging directory, which becomes the data directory only when it is complete. An interrupted
+    /// attempt leaves the volume empty.
     ///
     /// - Parameter command: `operator init` or `operator snapshot restore`, with its options.
     func makeNode(by command: [String]) async throws {
-        let draft = directory.path + ".new"
-        try Self.remove(draft)
-        try await OwnCommand.run(command + ["--data-dir=\(draft)"])
-        // rename(2) replaces no directory that has content.
-        try DurableFile.rename(draft, to: directory.path)
+        let staging = directory.path + ".new"
+        try Self.remove(staging)
+        try await ConclaveSubprocess.run(command + ["--data-dir=\(staging)"])
+        // rename(2) never replaces a non-empty directory.
+        try DurableFile.rename(staging, to: directory.path)
     }
 
-    /// Moves the data of a removed node out of the way, so that the pod can join again. The last such node is kept for its audit trail.
+    /// Moves a removed node's data aside, so that the pod can join again. The most recently removed node is kept for
+    /// its audit trail.
     ///
-    /// - Returns: Where the data is now.
+    /// - Returns: The new path of the data.
     package func setNodeAside() throws -> String {
-        let place = directory.path + ".removed"
-        try Self.remove(place)
-        try DurableFile.rename(directory.path, to: place)
-        return place
+        let destination = directory.path + ".removed"
+        try Self.remove(destination)
+        try DurableFile.rename(directory.path, to: destination)
+        return destination
     }
 
     private static func remove(_ path: String) throws { if access(path, F_OK) == 0 { try FileManager.default.removeItem(atPath: path) } }

@@ -27,7 +27,7 @@ package struct ParameterStoreCapability: Capability {
     package func serve(_ services: Services) -> [any LeaderTask] { [PolicyEnforcer(logger: node.logger)] }
 
     package func addMetrics(to page: inout MetricsPage) {
-        // If the counts cannot be read, the check of findings says so.
+        // If the counts cannot be read, the findings check reports the error.
         guard let accounts = try? node.store.parameterCounts() else { return }
         let samples = ParameterTier.allCases.map { tier in ([("tier", tier.name)], accounts.reduce(0) { $0 + Int($1.counts[tier]) }) }
         page.add("conclave_parameters", .gauge, "Parameters of all accounts, by tier.", samples)
@@ -35,8 +35,8 @@ package struct ParameterStoreCapability: Capability {
 
     package func findings() async throws -> [Finding] {
         let findings = ParameterFindings(store: node.store, now: node.member.node.clock.now)
-        // The first look reads the record of every parameter that has a policy.
-        return try await blocking { try findings.all() }
+        // The first query reads the record of every parameter that has a policy, so it may block.
+        return try await runBlocking { try findings.all() }
     }
 
     package func close() async {}

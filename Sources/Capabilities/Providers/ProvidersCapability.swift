@@ -20,7 +20,7 @@ package struct ProvidersCapability: Capability {
     package init(on node: NodeContext) {
         self.node = node
         providers = IdentityProviders(handle: node.member.handle, logger: node.logger)
-        node.member.fetchedKeys.provide { [providers] in try await providers.keys(for: $0) }
+        node.member.keyFetcher.setSource { [providers] in try await providers.keys(for: $0) }
     }
 
     package func makeComponents() -> [any Component] { [providers] }
@@ -36,11 +36,11 @@ package struct ProvidersCapability: Capability {
     package func findings() async throws -> [Finding] {
         let stale = try node.store.providerRecords().compactMap { $0.record.finding(at: providers.handle.now) }
         guard let pods = try node.store.podTrust(), pods.usesFetchedKeys, try !providers.allows(pods.issuer) else { return stale }
-        let shutOut = Finding(
+        let podsBlocked = Finding(
             "provider-not-allowed", .warning, subject: "pods",
             text: "No pod can join or replace a lost node: nodes may not fetch the keys of \(pods.issuer).",
             advice: "Run 'conclave provider allow' for that issuer, or give its keys to 'conclave cluster pods trust'.")
-        return stale + [shutOut]
+        return stale + [podsBlocked]
     }
 
     package func close() async {}

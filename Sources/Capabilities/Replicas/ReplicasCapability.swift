@@ -7,19 +7,20 @@ internal import Processes
 package import State
 internal import Telemetry
 
-/// Copies of secrets in other regions and in other accounts. The module SecretsManager lists their operations.
+/// Replicates secrets to other regions and other accounts. The API operations are registered in the SecretsManager
+/// module.
 ///
-/// The executable prepares the ``RegionListener``, which shares the port of the links between nodes.
+/// The executable prepares the ``RegionListener``, which shares the peer port.
 package struct ReplicasCapability: Capability {
     package static var state: StateDescription { ReplicasState.description }
-    package static var services: [Service] { [.looks(ListRegions.self)] }
+    package static var services: [Service] { [.adminQueries(ListRegions.self)] }
     package static var commands: [any ParsableCommand.Type] { [RegionCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var requests: [AdminRoute<Self>] { [AdminRoute(RegionRequest.self) { try await $1.answer(by: $0.listener.handler) }] }
 
     private let node: NodeContext
     private let listener: RegionListener
-    private let contacts = RegionContacts()
+    private let contacts = RegionContactTracker()
 
     package init(on node: NodeContext) { (self.node, listener) = (node, node.prepared(RegionListener.self)) }
 
@@ -32,9 +33,9 @@ package struct ReplicasCapability: Capability {
 
     package func serve(_ services: Services) -> [any LeaderTask] {
         let (member, clock) = (node.member, node.member.node.clock)
-        let home = HomeCluster(services.state, overwrites: ReplicationAuthorizer(services), clock: { clock.now }) { try await member.credential() }
-        listener.open(home)
-        var replicator = RegionReplicator(home, group: MultiThreadedEventLoopGroup.singleton)
+        let localCluster = LocalClusterContext(services.state, overwriteAuthorizer: ReplicationAuthorizer(services), clock: { clock.now }) { try await member.credential() }
+        listener.open(localCluster)
+        var replicator = RegionReplicator(localCluster, group: MultiThreadedEventLoopGroup.singleton)
         replicator.contacts = contacts
         return [AccountReplicator(services), replicator]
     }
@@ -53,7 +54,7 @@ package struct ReplicasCapability: Capability {
     }
 
     package func findings() async throws -> [Finding] {
-        try await blocking { try ReplicaFindings(store: node.store, contacts: contacts).findings(at: WallClock.now) }
+        try await runBlocking { try ReplicaFindings(store: node.store, contacts: contacts).findings(at: WallClock.now) }
     }
 
     package func close() async {}

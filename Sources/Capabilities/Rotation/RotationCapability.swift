@@ -8,7 +8,7 @@ internal import Processes
 package import State
 internal import Telemetry
 
-/// The rotation of secrets, and the functions that do it, with the API of Lambda.
+/// Secret rotation, and the functions that perform it, which are managed through the Lambda API.
 package struct RotationCapability: Capability {
     package static var state: StateDescription { RotationState.description }
     package static var services: [Service] { [.lambda, .conclaveRotation] }
@@ -17,15 +17,15 @@ package struct RotationCapability: Capability {
     package static var requests: [AdminRoute<Self>] { [AdminRoute(RotationRequest.self) { try await $1.answer(on: $0.node) }] }
 
     private let node: NodeContext
-    private let watch: RotationFindings
+    private let rotationFindings: RotationFindings
 
-    package init(on node: NodeContext) { (self.node, watch) = (node, RotationFindings(store: node.store)) }
+    package init(on node: NodeContext) { (self.node, rotationFindings) = (node, RotationFindings(store: node.store)) }
 
     package func makeComponents() -> [any Component] {
-        let runners = RunnerRegister { [member = node.member] in try await member.askAboutWorkers($0) }
-        node.member.answerWorkerQuestions { [weak runners] in runners?.answer($0) ?? ByteBuffer() }
-        let findings = ResourceFindings<Self>(codes: ["rotation-failing", "rotation-overdue"]) { [watch] in
-            try watch.findings(in: $0, at: WallClock.now)
+        let runners = RunnerRegistry { [member = node.member] in try await member.queryWorkers($0) }
+        node.member.handleWorkerQueries { [weak runners] in runners?.answer($0) ?? ByteBuffer() }
+        let findings = ResourceFindings<Self>(codes: ["rotation-failing", "rotation-overdue"]) { [rotationFindings] in
+            try rotationFindings.findings(in: $0, at: WallClock.now)
         }
         return [FunctionSessions(), runners, findings]
     }
@@ -33,15 +33,15 @@ package struct RotationCapability: Capability {
     package func serve(_ services: Services) -> [any LeaderTask] { [RotationScheduler(logger: node.logger)] }
 
     package func addMetrics(to page: inout MetricsPage) {
-        guard let troubles = try? node.store.rotationTroubles(at: WallClock.now) else { return }
-        page.add("conclave_rotations_failing", .gauge, "Secrets whose rotation has failed, or is stuck.", troubles.failing)
-        page.add("conclave_rotations_overdue", .gauge, "Secrets whose window has closed without a rotation.", troubles.overdue)
+        guard let counts = try? node.store.rotationProblemCounts(at: WallClock.now) else { return }
+        page.add("conclave_rotations_failing", .gauge, "Secrets whose rotation has failed, or is stuck.", counts.failing)
+        page.add("conclave_rotations_overdue", .gauge, "Secrets whose window has closed without a rotation.", counts.overdue)
         guard let isPaused = try? node.store.areRotationsPaused() else { return }
         page.add("conclave_rotations_paused", .gauge, "Whether a restored cluster still waits for 'conclave rotation resume'.", isPaused ? 1 : 0)
     }
 
     package func findings() async throws -> [Finding] {
-        try await blocking { try watch.findings(at: WallClock.now, .now) }
+        try await runBlocking { try rotationFindings.findings(at: WallClock.now, .now) }
     }
 
     package func close() async {}
@@ -50,7 +50,7 @@ package struct RotationCapability: Capability {
 extension RotationCapability {
     package static var pauseFlag: StatusFlag { StatusFlag("rotationsPaused", notice: pauseNotice()) { try $0.store.areRotationsPaused() } }
 
-    /// What commands say of a cluster whose rotations are paused.
+    /// The notice that commands print when the cluster's rotations are paused.
     package static func pauseNotice(dataDirectory: String = "DIRECTORY") -> String {
         """
         Rotations are paused, and no function runs, because this cluster was restored from a snapshot. Scheduled deletions wait too. When it \

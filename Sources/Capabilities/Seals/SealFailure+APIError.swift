@@ -1,6 +1,6 @@
 package import API
 
-/// No call of the API changes a seal.
+/// No API call changes a seal, so a seal failure there is an internal error.
 extension SealFailure: APIRefusal {
     package var apiError: APIError { .internalFailure }
 }

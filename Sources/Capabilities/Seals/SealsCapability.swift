@@ -4,28 +4,29 @@ internal import Node
 package import Operator
 package import State
 
-/// The ways to a node's root key, and the closing of a cluster.
+/// Seals, which unlock a node's root key, and the closing of a cluster.
 ///
-/// The executable prepares ``SealKeys`` and ``NodeCloser``: the first opens the keyring, and the second answers peers from their first message on.
+/// The executable creates ``SealKeyProvider`` and ``NodeCloser`` before this capability: the first opens the keyring,
+/// and the second must answer peers from their first message on.
 package struct SealsCapability: Capability {
     package static var state: StateDescription { SealsState.description }
-    package static var services: [Service] { [.looks(ListSeals.self)] }
+    package static var services: [Service] { [.adminQueries(ListSeals.self)] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [SealCommands.self, OperatorClose.self, OperatorOpen.self] }
-    package static var requests: [AdminRoute<Self>] { [AdminRoute(SealRequest.self) { try await $0.handler.answer($1) }, .look(ListSeals.self)] }
+    package static var requests: [AdminRoute<Self>] { [AdminRoute(SealRequest.self) { try await $0.handler.answer($1) }, .adminQuery(ListSeals.self)] }
 
     private let handler: SealHandler
-    private let watches: [Task<Void, Never>]
+    private let backgroundTasks: [Task<Void, Never>]
 
     package init(on node: NodeContext) {
-        let (task, closer) = (SealTask(node, keys: node.prepared(SealKeys.self)), node.prepared(NodeCloser.self))
+        let (task, closer) = (SealTask(node, keys: node.prepared(SealKeyProvider.self)), node.prepared(NodeCloser.self))
         handler = SealHandler(task: task, closer: closer)
-        watches = [Task { await task.run() }, Task { await closer.watch(as: node.member.node.id, by: node.member.node.clock) }]
+        backgroundTasks = [Task { await task.run() }, Task { await closer.watch(as: node.member.node.id, by: node.member.node.clock) }]
     }
 
     package func makeComponents() -> [any Component] { [] }
     package func serve(_ services: Services) -> [any LeaderTask] { [] }
     package func addMetrics(to page: inout MetricsPage) { handler.task.addMetrics(to: &page) }
     package func findings() async throws -> [Finding] { handler.task.findings() }
-    package func close() async { for watch in watches { watch.cancel() } }
+    package func close() async { for task in backgroundTasks { task.cancel() } }
 }

@@ -7,15 +7,16 @@ package import Operator
 internal import Processes
 package import State
 
-/// The executable, which knows the capabilities that stand above this one.
-package protocol SecretFollowing: Sendable {
-    /// In the order in which they hear of a change. That order feeds the hash of the state, so a new one goes last.
-    static var secretFollowers: [any SecretFollower] { get }
+/// Implemented by the executable, which knows the capabilities that depend on this one.
+package protocol SecretObserverProvider: Sendable {
+    /// The observers, in the order in which they are notified of a change. The order affects the state hash, so add new
+    /// ones at the end.
+    static var secretObservers: [any SecretObserver] { get }
 }
 
-/// Secrets with their versions and values. The module SecretsManager has their API.
-package struct SecretsCapability<Main: SecretFollowing>: Capability {
-    package static var state: StateDescription { SecretsState.description(followers: Main.secretFollowers) }
+/// Secrets with their versions and values. Their API is in the SecretsManager module.
+package struct SecretsCapability<Main: SecretObserverProvider>: Capability {
+    package static var state: StateDescription { SecretsState.description(observers: Main.secretObservers) }
     package static var services: [Service] { [] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
@@ -32,7 +33,7 @@ package struct SecretsCapability<Main: SecretFollowing>: Capability {
         let findings = ResourceFindings<Self>(codes: ExpiryFindings.codes) { [store = node.store] in
             try ExpiryFindings(store: store, now: clock.now, scope: $0).all()
         }
-        return [recorder, SecretPolicyPresence(store: node.store, applier: applier), DescribedSecrets(), findings]
+        return [recorder, SecretPolicyPresenceCache(store: node.store, applier: applier), SecretFindingPermissions(), findings]
     }
 
     package func serve(_ services: Services) -> [any LeaderTask] { [DeletionSweeper(logger: node.logger)] }
@@ -40,8 +41,8 @@ package struct SecretsCapability<Main: SecretFollowing>: Capability {
 
     package func findings() async throws -> [Finding] {
         let findings = ExpiryFindings(store: node.store, now: node.member.node.clock.now)
-        // The first look reads the record of every secret that has a date.
-        return try await blocking { try findings.all() }
+        // Blocks, because the first query reads the record of every secret that has an expiry.
+        return try await runBlocking { try findings.all() }
     }
 
     package func close() async {}

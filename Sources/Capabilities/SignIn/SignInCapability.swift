@@ -5,17 +5,17 @@ internal import Providers
 package import State
 internal import Synchronization
 
-/// People sign in with their company's OpenID Connect provider, and get a session in a role.
+/// Lets people sign in with their company's OpenID Connect provider and get a role session.
 package struct SignInCapability: Capability {
     package static var state: StateDescription { SignInState.description }
-    package static var services: [Service] { [.looks(DescribeSignIn.self, ListSignInSessions.self), .consoleSessions, .endingSessions] }
+    package static var services: [Service] { [.adminQueries(DescribeSignIn.self, ListSignInSessions.self), .consoleSessions, .endSignInSessions] }
     package static var commands: [any ParsableCommand.Type] { [SignInCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
 
     package static var requests: [AdminRoute<Self>] {
         [
             AdminRoute(SignInRequest.self) { try await $1.answer(on: $0.node) }, AdminRoute(CheckSignIn.self) { try await $1.answer(on: $0.node) },
-            .look(DescribeSignIn.self), .look(ListSignInSessions.self),
+            .adminQuery(DescribeSignIn.self), .adminQuery(ListSignInSessions.self),
         ]
     }
 

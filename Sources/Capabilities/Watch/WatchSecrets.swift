@@ -7,12 +7,13 @@ internal import Policies
 internal import Secrets
 internal import State
 
-/// Waits for changes of secrets and parameters, and tells of those that the caller may read: see docs/reference/watch-api.md.
+/// Waits for changes to secrets and parameters, and reports those that the caller may read: see
+/// docs/reference/watch-api.md.
 enum WatchSecrets: Operation {
     static let name = "WatchSecrets"
     static let cost = CostClass.watch
-    /// It tells nothing that the caller could not learn by polling, so it needs no Allow of its own.
-    static let decidesItself = true
+    /// The call reveals nothing that the caller could not learn by polling, so it needs no Allow of its own.
+    static let isSelfAuthorizing = true
     static let isRecordedAsRead = true
 
     struct Input: InputStructure {
@@ -25,7 +26,7 @@ enum WatchSecrets: Operation {
 
         init(reading members: inout Members) {
             secretIDs = members.optional("SecretIds", StringListShape(count: 0...1_000, element: StringShape(1...2_048))) ?? []
-            prefixes = members.optional("Prefixes", StringListShape(count: 0...100, element: StringShape(0...Limits.nameBytesMax))) ?? []
+            prefixes = members.optional("Prefixes", StringListShape(count: 0...100, element: StringShape(0...StateLimits.nameBytesMax))) ?? []
             parameterNames = members.optional("ParameterNames", StringListShape(count: 0...1_000, element: StringShape(1...2_048))) ?? []
             parameterPaths = members.optional("ParameterPaths", StringListShape(count: 0...100, element: StringShape(1...2_048))) ?? []
             cursor = members.optional("Cursor", StringShape(1...256))
@@ -34,17 +35,17 @@ enum WatchSecrets: Operation {
     }
 
     struct Output: OutputStructure {
-        let heard: Heard
+        let changes: VisibleChanges
         let cursor: String
         let scope: ARNScope
 
         func write(to json: inout JSONWriter) {
-            json.member("Changes", objects: heard.secrets.map(Change.init))
-            if !heard.parameters.isEmpty {
-                json.array("ParameterChanges", heard.parameters) { json, parameter in json.object { parameter.write(to: &$0, in: scope) } }
+            json.member("Changes", objects: changes.secrets.map(Change.init))
+            if !changes.parameters.isEmpty {
+                json.array("ParameterChanges", changes.parameters) { json, parameter in json.object { parameter.write(to: &$0, in: scope) } }
             }
             json.member("Cursor", cursor)
-            if heard.mustReadAgain { json.member("ReadAgain", true) }
+            if changes.mustReadAgain { json.member("ReadAgain", true) }
         }
     }
 
@@ -56,19 +57,19 @@ enum WatchSecrets: Operation {
         let watched = try watched(input, call)
         let (cursor, waitSeconds) = (input.cursor, input.waitSeconds)
         return try call.current().flatMap { call throws(APIError) in
-            guard try call.store.ask({ try $0.level() }) >= .v0_9 else {
+            guard try call.store.runQuery({ try $0.level() }) >= .v0_9 else {
                 throw APIError(.unknownOperation, "WatchSecrets works once every node of the cluster runs release 0.9 or later. Poll until then.")
             }
             _ = try rights(of: call)
-            let cursors = Cursors(of: call.account, history: try call.store.ask(History.name), call.services.pageTokens)
-            // Behind the barrier, this node has applied all that any cursor of this history can name.
+            let cursors = WatchCursorCodec(of: call.account, history: try call.store.runQuery(LogHistory.currentID), call.services.pageTokens)
+            // After the read barrier, this node has applied every index that a cursor of this history can refer to.
             let applied = call.services.state.applier.appliedIndex
             let scope = call.services.scope
             guard let cursor, let position = try cursors.index(of: cursor, now: call.now), position <= applied else {
-                let heard = Heard(position: applied, mustReadAgain: true)
-                return .now(Output(heard: heard, cursor: cursors.cursor(at: applied, now: call.now), scope: scope))
+                let changes = VisibleChanges(position: applied, mustReadAgain: true)
+                return .now(Output(changes: changes, cursor: cursors.cursor(at: applied, now: call.now), scope: scope))
             }
-            // The client then comes back with its next session.
+            // Stop waiting when the session expires; the client then calls again with its next session.
             let wait = TimeAmount.milliseconds(min(waitSeconds * 1_000, call.sessionMillisecondsLeft ?? .max))
             return try Watcher(call, watched, after: position, acknowledged: applied).run(for: wait).map { found in
                 let call = call.resumed()
@@ -76,14 +77,15 @@ enum WatchSecrets: Operation {
                     for secret in found.secrets { fields.add(secret: secret.arn) }
                     for parameter in found.parameters { fields.add(.resource, parameter.id.arn(in: scope)) }
                 }
-                return Output(heard: found, cursor: cursors.cursor(at: found.position, now: call.now), scope: scope)
+                return Output(changes: found, cursor: cursors.cursor(at: found.position, now: call.now), scope: scope)
             }
         }
     }
 
-    /// The caller's rights as they are now.
+    /// Returns the caller's current permissions.
     ///
-    /// - Throws: UnrecognizedClientException for a caller who is gone; AccessDeniedException if a policy denies the call itself.
+    /// - Throws: UnrecognizedClientException if the caller no longer exists; AccessDeniedException if a policy denies
+    ///   the call itself.
     static func rights(of call: Call) throws(APIError) -> CallerRights {
         let (rights, action) = (try call.services.authorizer.rights(of: call), Action(call.endpoint.action))
         let check = try AccessCheck(call, rights, on: .any) { _ in nil }
@@ -91,7 +93,7 @@ enum WatchSecrets: Operation {
         return rights
     }
 
-    private static func watched(_ input: Input, _ call: Call) throws(APIError) -> Watched {
+    private static func watched(_ input: Input, _ call: Call) throws(APIError) -> WatchSet {
         guard ![input.secretIDs, input.prefixes, input.parameterNames, input.parameterPaths].allSatisfy(\.isEmpty) else {
             throw APIError(
                 .invalidParameter,
@@ -114,7 +116,7 @@ enum WatchSecrets: Operation {
         guard paths.count == input.parameterPaths.count else {
             throw APIError(.invalidParameter, "ParameterPaths takes paths such as /prod/app, or / for all parameters. Watch secrets by Prefixes.")
         }
-        return Watched(WatchedSecrets(addresses, prefixes: input.prefixes, in: call.account), WatchedParameters(ids, paths: paths, in: call.account))
+        return WatchSet(WatchedSecrets(addresses, prefixes: input.prefixes, in: call.account), WatchedParameters(ids, paths: paths, in: call.account))
     }
 }
 

@@ -1,6 +1,6 @@
 package import Raft
 
-/// A read of a client's, and until when it is worth trying.
+/// A client's read request, with its deadline.
 package struct ClientRead<Client> {
     package let deadline: Instant
     package let client: Client
@@ -13,7 +13,8 @@ package struct ClientRead<Client> {
 
 extension ClientRead: Sendable where Client: Sendable {}
 
-/// What clients have asked for since the driver last looked: gathered, so that one wake-up and one step serve all that came meanwhile.
+/// Collects the client requests that arrived since the driver last took them, so that one wake-up and one step serve
+/// them all.
 package struct NewRequests<Client> {
     package struct Batch {
         package var proposals: [(id: ProposalID, deadline: Instant)] = []
@@ -22,11 +23,11 @@ package struct NewRequests<Client> {
         @usableFromInline init() {}
     }
 
-    package enum Added: Sendable { case first, more, refusedFull, refusedClosed }
+    package enum AddResult: Sendable { case first, more, refusedFull, refusedClosed }
 
     @usableFromInline var batch = Batch()
-    /// Whether somebody was woken to take the batch.
-    @usableFromInline var isAnnounced = false
+    /// Whether the driver has already been woken to take the batch.
+    @usableFromInline var isWakeUpPending = false
     @usableFromInline var isClosed = false
     @usableFromInline let readCountMax: Int
     @usableFromInline let flaw: RequestFlaw
@@ -36,40 +37,40 @@ package struct NewRequests<Client> {
         self.flaw = flaw
     }
 
-    /// - Returns: ``Added/first`` when the caller must wake the driver.
+    /// - Returns: ``AddResult/first`` if the caller must wake the driver.
     @inlinable
-    package mutating func add(_ id: ProposalID, deadline: Instant) -> Added {
+    package mutating func add(_ id: ProposalID, deadline: Instant) -> AddResult {
         guard !isClosed else { return .refusedClosed }
         batch.proposals.append((id, deadline))
-        return announce()
+        return markWakeUpPending()
     }
 
     @inlinable
-    package mutating func add(_ read: ClientRead<Client>) -> Added {
+    package mutating func add(_ read: ClientRead<Client>) -> AddResult {
         guard !isClosed else { return .refusedClosed }
         guard batch.reads.count < readCountMax else { return .refusedFull }
         batch.reads.append(read)
-        return announce()
+        return markWakeUpPending()
     }
 
     @inlinable
-    mutating func announce() -> Added {
-        guard !isAnnounced else { return .more }
-        isAnnounced = true
+    mutating func markWakeUpPending() -> AddResult {
+        guard !isWakeUpPending else { return .more }
+        isWakeUpPending = true
         return .first
     }
 
-    /// Everything that came since the last call.
+    /// Takes all requests added since the last call.
     @inlinable
     package mutating func take() -> Batch {
         defer {
             batch = Batch()
-            if !flaw.isPlanted(.wokenOnce) { isAnnounced = false }
+            if !flaw.isPlanted(.wokenOnce) { isWakeUpPending = false }
         }
         return batch
     }
 
-    /// Nothing is taken from now on.
+    /// Refuses all further requests.
     package mutating func close() { isClosed = true }
 }
 

@@ -1,78 +1,82 @@
 package import Raft
 
-/// What the driver of a core does for proposals: which attempt stands for which, which want another attempt, and which have waited too long.
+/// Tracks attempts to commit proposals, for the Raft core's driver: which proposal each attempt belongs to, which
+/// proposals need a retry, and which have timed out.
 ///
-/// An attempt that ends without an answer for the client is followed by another one of the same proposal: when there is somebody to ask, and until
-/// the proposal's time is over. Who was answered meanwhile is not known here, and is passed over when the command is fetched.
+/// If an attempt ends without a result for the client, the proposal is retried once there is a leader, until its
+/// deadline. This type does not know which clients were answered meanwhile; their proposals are skipped when the
+/// command is fetched.
 package struct OpenAttempts: Sendable {
-    /// What a result of the core's means for a proposal that is still open.
-    package enum News: Hashable, Sendable {
-        /// An attempt is in the log, or may come to be: nobody may be told any more that it was not done.
+    /// The meaning of a result from the core for a proposal that is still open.
+    package enum ProposalUpdate: Hashable, Sendable {
+        /// An attempt is in the log, or may still get there. The client must no longer be told that the proposal was
+        /// not applied.
         case mayBeInLog(ProposalID)
-        /// Refused, and another attempt would be, too.
+        /// The proposal was refused, and a retry would be refused too.
         case refused(ProposalID, ProposalFailure)
     }
 
     private var gathering = GatheringProposals()
-    private var asked: [Ticket: ProposalID] = [:]
+    private var attempts: [Ticket: ProposalID] = [:]
     /// Committed at an index that this node has not applied yet.
     private var committed: [(id: ProposalID, index: LogIndex)] = []
+    /// Proposals that wait to be retried.
     private var parked: [ProposalID] = []
-    /// By deadline: all proposals may take the same time, so they come in this order.
+    /// Sorted by deadline. All proposals have the same timeout, so they arrive in this order.
     private var deadlines: [(id: ProposalID, deadline: Instant)] = []
-    private var firstDeadline = 0
+    private var firstDeadlineIndex = 0
     private let batchByteCountMax: Int
     private let flaw: RequestFlaw
 
-    /// - Parameter batchByteCountMax: Most bytes of proposals in a batch but for the last one. The default is a quarter of what a link to the leader holds.
+    /// - Parameter batchByteCountMax: The maximum bytes of proposals in a batch, not counting its last proposal. The
+    ///   default is a quarter of what a link to the leader can queue.
     package init(batchByteCountMax: Int = 4 << 20, flaw: RequestFlaw = RequestFlaw()) {
         self.batchByteCountMax = batchByteCountMax
         self.flaw = flaw
     }
 
-    /// New proposals, each with the end of its time.
+    /// Adds new proposals with their deadlines.
     package mutating func add(_ proposals: [(id: ProposalID, deadline: Instant)]) {
         deadlines += proposals
         for proposal in proposals { gathering.add(proposal.id) }
     }
 
-    /// The next batch for the core; empty when nothing waits, or enough is on its way.
+    /// Returns the next batch for the core; empty if nothing is waiting, or enough batches are in flight.
     ///
-    /// - Parameters:
-    ///   - ticket: Gives a new ticket.
-    ///   - command: The command of a proposal that is still open.
+    /// - Parameter ticket: Returns a new ticket.
+    /// - Parameter command: Returns a proposal's command, or nil if the proposal is no longer open.
     package mutating func next(ticket: () -> Ticket, command: (ProposalID) -> Command?) -> [Proposal] {
         let ids = gathering.take()
         guard !ids.isEmpty else { return [] }
         var proposals: [Proposal] = []
         proposals.reserveCapacity(ids.count)
         var byteCount = 0
-        for (place, id) in ids.enumerated() {
+        for (offset, id) in ids.enumerated() {
             guard byteCount < batchByteCountMax else {
-                if !flaw.isPlanted(.restOfBatchForgotten) { gathering.putBack(ids[place...]) }
+                if !flaw.isPlanted(.restOfBatchForgotten) { gathering.putBack(ids[offset...]) }
                 break
             }
-            // Answered meanwhile, by an earlier attempt or by its time.
+            // Skips a proposal that an earlier attempt has answered, or that has timed out.
             guard let command = command(id) else { continue }
             byteCount += command.payload.count
             let proposal = Proposal(ticket: ticket(), command: command)
-            asked[proposal.ticket] = id
+            attempts[proposal.ticket] = id
             proposals.append(proposal)
         }
         if let last = proposals.last { gathering.began(through: last.ticket) }
         return proposals
     }
 
-    /// The core's word on an attempt.
+    /// Handles the core's result for an attempt.
     ///
-    /// - Parameter applied: Everything up to here is applied on this node.
-    /// - Returns: What the proposal's client must be told, now or later; nil when nothing changes for it.
-    package mutating func conclude(_ result: ProposalResult, applied: LogIndex) -> News? {
+    /// - Parameter applied: This node's applied index.
+    /// - Returns: The update for the proposal's client, to deliver now or later; nil if nothing changes for the client.
+    package mutating func conclude(_ result: ProposalResult, applied: LogIndex) -> ProposalUpdate? {
         gathering.concluded(result.ticket)
-        guard let id = asked.removeValue(forKey: result.ticket) else { return nil }
+        guard let id = attempts.removeValue(forKey: result.ticket) else { return nil }
         switch result.outcome {
         case .committed(let entry):
-            if entry.index > applied { committed.append((id, entry.index)) } else { askForOutcome(of: id) }
+            if entry.index > applied { committed.append((id, entry.index)) } else { retryForOutcome(of: id) }
             return flaw.isPlanted(.committedCalledUndone) ? nil : .mayBeInLog(id)
         case .unknown:
             park(id)
@@ -80,7 +84,8 @@ package struct OpenAttempts: Sendable {
         case .refused(.notLeader), .refused(.transferring), .refused(.diskStalled), .refused(.superseded):
             park(id)
             return nil
-        // Nothing that a node proposes is too large. Of another term is the late work of a deposed leader, which nobody waits for.
+        // Nothing that a node proposes is too large. `wrongTerm` marks the late work of a deposed leader, which nobody
+        // waits for.
         case .refused(.tooLarge), .refused(.wrongTerm), .refused(.overloaded): return .refused(id, .overloaded)
         case .refused(.featureLevel): return .refused(id, .needsUpgrade)
         }
@@ -90,48 +95,49 @@ package struct OpenAttempts: Sendable {
         if !flaw.isPlanted(.parkedProposalForgotten) { parked.append(id) }
     }
 
-    /// This node has applied everything up to here.
+    /// Records that this node has applied all entries up to `index`.
     ///
-    /// Whoever met the entry of a proposal has answered its client. But entries that came with a snapshot are met by nobody: those proposals are
-    /// asked again, for the outcome that is remembered.
+    /// Applying a proposal's entry answers its client. Entries that arrive in a snapshot are never applied
+    /// individually, so their proposals are retried to fetch the remembered outcome.
     package mutating func applied(_ index: LogIndex) {
         guard let first = committed.first, first.index <= index else { return }
-        for attempt in committed where attempt.index <= index { askForOutcome(of: attempt.id) }
+        for attempt in committed where attempt.index <= index { retryForOutcome(of: attempt.id) }
         committed.removeAll { $0.index <= index }
     }
 
-    private mutating func askForOutcome(of id: ProposalID) {
+    private mutating func retryForOutcome(of id: ProposalID) {
         if !flaw.isPlanted(.committedProposalForgotten) { parked.append(id) }
     }
 
-    /// Somebody leads: what is parked gathers for the next batch.
-    package mutating func askAgain() {
+    /// Queues the parked proposals for the next batch. Call it when there is a leader.
+    package mutating func retryParked() {
         for id in parked { gathering.add(id) }
         parked.removeAll(keepingCapacity: true)
     }
 
-    /// Lets the next batch go whatever became of those before it.
+    /// Allows the next batch to be sent, even if earlier batches have no result.
     package mutating func release() {
         if !flaw.isPlanted(.lostBatchesNotReleased) { gathering.release() }
     }
 
-    /// Proposals of which nothing is known: their newest attempt has no result.
-    package var inFlight: Set<ProposalID> { flaw.isPlanted(.inFlightForgottenAtStop) ? [] : Set(asked.values) }
+    /// The proposals whose latest attempt has no result yet.
+    package var inFlight: Set<ProposalID> { flaw.isPlanted(.inFlightForgottenAtStop) ? [] : Set(attempts.values) }
 
-    /// Takes the proposals whose time is over, answered ones among them. They are not asked again, however long nobody leads.
+    /// Removes and returns the proposals whose deadline has passed, including already answered ones. They are never
+    /// retried, however long there is no leader.
     package mutating func takeOverdue(at now: Instant) -> [(id: ProposalID, isInFlight: Bool)] {
-        let end = deadlines[firstDeadline...].firstIndex { $0.deadline > now } ?? deadlines.endIndex
-        guard end > firstDeadline, !flaw.isPlanted(.deadlineIgnored) else { return [] }
-        let inFlight = flaw.isPlanted(.inFlightCalledUndone) ? [] : Set(asked.values)
-        let overdue = deadlines[firstDeadline..<end].map { (id: $0.id, isInFlight: inFlight.contains($0.id)) }
+        let end = deadlines[firstDeadlineIndex...].firstIndex { $0.deadline > now } ?? deadlines.endIndex
+        guard end > firstDeadlineIndex, !flaw.isPlanted(.deadlineIgnored) else { return [] }
+        let inFlight = flaw.isPlanted(.inFlightCalledUndone) ? [] : Set(attempts.values)
+        let overdue = deadlines[firstDeadlineIndex..<end].map { (id: $0.id, isInFlight: inFlight.contains($0.id)) }
         if !parked.isEmpty {
             let ids = Set(overdue.map(\.id))
             parked.removeAll(where: ids.contains)
         }
-        firstDeadline = end
-        if firstDeadline > 1_024, firstDeadline * 2 > deadlines.count {
-            deadlines.removeFirst(firstDeadline)
-            firstDeadline = 0
+        firstDeadlineIndex = end
+        if firstDeadlineIndex > 1_024, firstDeadlineIndex * 2 > deadlines.count {
+            deadlines.removeFirst(firstDeadlineIndex)
+            firstDeadlineIndex = 0
         }
         return overdue
     }

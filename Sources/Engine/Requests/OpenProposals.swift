@@ -2,14 +2,15 @@ package import Raft
 
 /// The proposals of one node's clients that have no outcome yet.
 ///
-/// A proposal is answered when the node meets it in the log, under whatever attempt it got there: the state machine executes a proposal once, so the
-/// first to be applied is the one that counts (`reference/raft.md` C11). A client that is answered is taken out, so each is answered once.
+/// A proposal is answered when the node applies it, whichever attempt put it in the log: the state machine executes a
+/// proposal only once, so the first copy to be applied counts (`reference/raft.md` C11). An answered client is removed,
+/// so each is answered once.
 package struct OpenProposals<Client> {
     @usableFromInline
     struct Proposal {
         @usableFromInline let command: Command
         @usableFromInline let client: Client
-        /// Whether some attempt may be, or come to be, in the log.
+        /// Whether some attempt may be in the log, or may still get there.
         @usableFromInline var mayBeInLog = false
 
         @usableFromInline
@@ -25,9 +26,8 @@ package struct OpenProposals<Client> {
     @usableFromInline let byteCountMax: Int
     @usableFromInline let flaw: RequestFlaw
 
-    /// - Parameters:
-    ///   - countMax: Most open proposals.
-    ///   - byteCountMax: Most bytes of them; one is always taken.
+    /// - Parameter countMax: The maximum number of open proposals.
+    /// - Parameter byteCountMax: Their maximum total size. A single proposal is accepted even if it is larger.
     package init(countMax: Int, byteCountMax: Int, flaw: RequestFlaw = RequestFlaw()) {
         self.countMax = countMax
         self.byteCountMax = byteCountMax
@@ -36,7 +36,7 @@ package struct OpenProposals<Client> {
 
     package var count: Int { proposals.count }
 
-    /// - Returns: False when too much is open; the proposal was not taken then.
+    /// - Returns: False, without adding the proposal, if a limit would be exceeded.
     @inlinable
     package mutating func open(_ id: ProposalID, _ command: Command, for client: Client) -> Bool {
         let length = command.payload.count
@@ -50,15 +50,16 @@ package struct OpenProposals<Client> {
     @inlinable
     package func command(of id: ProposalID) -> Command? { proposals[id]?.command }
 
-    package func contains(where isMeant: (Command) -> Bool) -> Bool { proposals.values.contains { isMeant($0.command) } }
+    package func contains(where predicate: (Command) -> Bool) -> Bool { proposals.values.contains { predicate($0.command) } }
 
-    /// From now on nobody may be told that it was not done.
+    /// Marks the proposal, so that its client is never told that it was not applied.
     @inlinable
-    package mutating func mayBeInLog(_ id: ProposalID) { proposals[id]?.mayBeInLog = true }
+    package mutating func markMayBeInLog(_ id: ProposalID) { proposals[id]?.mayBeInLog = true }
 
-    /// The proposal was applied.
+    /// Removes a proposal that was applied.
     ///
-    /// - Returns: Who is to hear the outcome; nil for a proposal that is not of this node, or answered already.
+    /// - Returns: The client to notify of the outcome; nil if the proposal is from another node or was already
+    ///   answered.
     @inlinable
     package mutating func applied(_ id: ProposalID) -> Client? {
         if flaw.isPlanted(.answeredTwice) { return proposals[id]?.client }
@@ -67,25 +68,24 @@ package struct OpenProposals<Client> {
 
     /// Gives up on a proposal.
     ///
-    /// - Parameters:
-    ///   - refusal: What the client is told when certainly no attempt is in the log.
-    ///   - isInFlight: Nothing is known of the newest attempt, and its result will not be waited for.
+    /// - Parameter refusal: The failure to report if it is certain that no attempt is in the log.
+    /// - Parameter isInFlight: Whether the latest attempt has no result yet. That result will not be awaited.
     @inlinable
     package mutating func giveUp(_ id: ProposalID, _ refusal: ProposalFailure, isInFlight: Bool) -> (client: Client, failure: ProposalFailure)? {
         guard let proposal = take(id) else { return nil }
         return (proposal.client, proposal.mayBeInLog || isInFlight ? .outcomeUnknown : refusal)
     }
 
-    /// Gives up on all, in no order.
+    /// Gives up on all proposals, in no particular order.
     @inlinable
     package mutating func giveUpAll(_ refusal: ProposalFailure, inFlight: Set<ProposalID>) -> [(client: Client, failure: ProposalFailure)] {
-        // The ids are copied, and each goes the way of one.
+        // Iterates over a copy of the IDs, so removing proposals meanwhile is safe.
         proposals.keys.compactMap { giveUp($0, refusal, isInFlight: inFlight.contains($0)) }
     }
 
     @inlinable
     mutating func take(_ id: ProposalID) -> Proposal? {
-        // A follower meets every entry, and has mostly proposed none.
+        // A fast path for followers, which apply every entry but usually have no open proposals.
         guard !proposals.isEmpty, let proposal = proposals.removeValue(forKey: id) else { return nil }
         byteCount -= proposal.command.payload.count
         return proposal

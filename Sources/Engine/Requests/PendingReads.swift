@@ -1,88 +1,89 @@
 package import Raft
 
-/// Reads on their way: asked for under a ticket, then waiting for the state machine to reach the index that came back.
+/// Tracks reads in progress. Each is first sent to the core under a ticket, then waits for the state machine to reach
+/// the returned read index.
 package struct PendingReads<Client> {
     @usableFromInline
-    struct Question {
-        @usableFromInline let askedAt: Instant
+    struct ReadRequest {
+        @usableFromInline let requestedAt: Instant
         @usableFromInline let reads: [ClientRead<Client>]
 
         @usableFromInline
-        init(askedAt: Instant, reads: [ClientRead<Client>]) {
-            self.askedAt = askedAt
+        init(requestedAt: Instant, reads: [ClientRead<Client>]) {
+            self.requestedAt = requestedAt
             self.reads = reads
         }
     }
 
-    /// No tuple: code that is not specialised would look up a tuple's layout at each use.
+    /// A struct rather than a tuple, since unspecialised code would look up a tuple's layout on each use.
     @usableFromInline
     struct Confirmed {
         @usableFromInline let index: LogIndex
-        @usableFromInline let question: Question
+        @usableFromInline let request: ReadRequest
 
         @usableFromInline
-        init(_ question: Question, at index: LogIndex) { (self.question, self.index) = (question, index) }
+        init(_ request: ReadRequest, at index: LogIndex) { (self.request, self.index) = (request, index) }
     }
 
-    @usableFromInline var asked: [Ticket: Question] = [:]
+    @usableFromInline var requested: [Ticket: ReadRequest] = [:]
     /// Confirmed at an index that is not applied yet.
     @usableFromInline var ready: [Confirmed] = []
-    /// To be asked again.
+    /// Reads that wait to be retried.
     @usableFromInline var parked: [ClientRead<Client>] = []
-    @usableFromInline var newestAnswered: Instant?
+    @usableFromInline var newestServedRequestTime: Instant?
     @usableFromInline let flaw: RequestFlaw
 
     package init(flaw: RequestFlaw = RequestFlaw()) { self.flaw = flaw }
 
-    /// Everything acknowledged before this moment has been applied here. Nil when no read has gone ahead yet.
-    package var currentAsOf: Instant? { newestAnswered }
+    /// Every write acknowledged before this instant has been applied here. Nil until a read has been served.
+    package var currentAsOf: Instant? { newestServedRequestTime }
 
-    /// Whether some are confirmed at an index that was not applied when they were last taken.
+    /// Whether any confirmed reads are still waiting for their index to be applied.
     package var areWaitingForState: Bool { !ready.isEmpty }
 
-    package var count: Int { asked.values.reduce(parked.count) { $0 + $1.reads.count } + ready.reduce(0) { $0 + $1.question.reads.count } }
+    package var count: Int { requested.values.reduce(parked.count) { $0 + $1.reads.count } + ready.reduce(0) { $0 + $1.request.reads.count } }
 
     @inlinable
-    package mutating func ask(_ reads: [ClientRead<Client>], under ticket: Ticket, at now: Instant) {
-        asked[ticket] = Question(askedAt: now, reads: reads)
+    package mutating func add(_ reads: [ClientRead<Client>], under ticket: Ticket, at now: Instant) {
+        requested[ticket] = ReadRequest(requestedAt: now, reads: reads)
     }
 
-    /// The core's word on some questions.
+    /// Handles the core's result for some read requests.
     @inlinable
     package mutating func conclude(_ result: ReadResult) {
         switch result {
         case .ready(let tickets, let index): for ticket in tickets { confirm(ticket, at: index) }
-        // Nothing was promised to these.
+        // Failed reads were promised nothing, so they can be retried.
         case .failed(let tickets, _):
             for ticket in tickets {
                 if flaw.isPlanted(.failedReadServed) { confirm(ticket, at: .zero) }
-                guard let question = asked.removeValue(forKey: ticket), !flaw.isPlanted(.parkedReadForgotten) else { continue }
-                parked += question.reads
+                guard let failedRequest = requested.removeValue(forKey: ticket), !flaw.isPlanted(.parkedReadForgotten) else { continue }
+                parked += failedRequest.reads
             }
         }
     }
 
     @inlinable
     mutating func confirm(_ ticket: Ticket, at index: LogIndex) {
-        guard let question = asked.removeValue(forKey: ticket) else { return }
-        ready.append(Confirmed(question, at: index))
-        if flaw.isPlanted(.freshBeforeApplied) { note(question.askedAt) }
+        guard let confirmedRequest = requested.removeValue(forKey: ticket) else { return }
+        ready.append(Confirmed(confirmedRequest, at: index))
+        if flaw.isPlanted(.freshBeforeApplied) { advanceFreshness(confirmedRequest.requestedAt) }
     }
 
     @inlinable
-    mutating func note(_ askedAt: Instant) { newestAnswered = max(newestAnswered ?? .zero, askedAt) }
+    mutating func advanceFreshness(_ requestTime: Instant) { newestServedRequestTime = max(newestServedRequestTime ?? .zero, requestTime) }
 
-    /// Takes what has waited for the state machine to get here.
+    /// Removes and returns the reads whose read index has been applied.
     @inlinable
     package mutating func take(through applied: LogIndex) -> [ClientRead<Client>] {
         let applied = flaw.isPlanted(.readBeforeApplied) ? LogIndex(.max) : applied
         var taken: [ClientRead<Client>] = []
         var keptCount = 0
-        for place in 0..<ready.count {
-            let waiting = ready[place]
+        for position in 0..<ready.count {
+            let waiting = ready[position]
             if waiting.index <= applied {
-                if taken.isEmpty { taken = waiting.question.reads } else { taken += waiting.question.reads }
-                note(waiting.question.askedAt)
+                if taken.isEmpty { taken = waiting.request.reads } else { taken += waiting.request.reads }
+                advanceFreshness(waiting.request.requestedAt)
             } else {
                 ready[keptCount] = waiting
                 keptCount += 1
@@ -92,14 +93,14 @@ package struct PendingReads<Client> {
         return taken
     }
 
-    /// Takes what is to be asked again.
+    /// Removes and returns the reads to retry.
     @inlinable
     package mutating func takeParked() -> [ClientRead<Client>] {
         defer { parked = [] }
         return parked
     }
 
-    /// Takes what has waited too long.
+    /// Removes and returns the reads whose deadline has passed.
     @inlinable
     package mutating func takeOverdue(at now: Instant) -> [ClientRead<Client>] {
         var overdue: [ClientRead<Client>] = []
@@ -108,20 +109,20 @@ package struct PendingReads<Client> {
             overdue.append(read)
             return true
         }
-        // Those of one ticket or index came at about the same time.
-        for place in ready.indices.reversed() where ready[place].question.reads.allSatisfy({ $0.deadline <= now }) {
-            overdue += ready.remove(at: place).question.reads
+        // Reads under one ticket arrived at about the same time, so they expire together.
+        for position in ready.indices.reversed() where ready[position].request.reads.allSatisfy({ $0.deadline <= now }) {
+            overdue += ready.remove(at: position).request.reads
         }
         return overdue
     }
 
-    /// Takes all, in no order.
+    /// Removes and returns all reads, in no particular order.
     package mutating func takeAll() -> [ClientRead<Client>] {
         defer {
-            asked = [:]
+            requested = [:]
             ready = []
             parked = []
         }
-        return asked.values.flatMap(\.reads) + ready.flatMap(\.question.reads) + parked
+        return requested.values.flatMap(\.reads) + ready.flatMap(\.request.reads) + parked
     }
 }

@@ -1,54 +1,57 @@
-/// Small wrong versions of what this module decides, to prove that its tests and the simulator notice (`reference/raft.md` §3.4).
+/// Deliberate bugs in this module's logic, to prove that its tests and the simulator detect them (`reference/raft.md`
+/// §3.4).
 ///
-/// Each is built in at the one place where the rule is kept, as `if flaw.isPlanted(.theFault)`.
+/// Each is injected at the one place that enforces the rule, as `if flaw.isPlanted(.theFault)`.
 package enum PlantedRequestFault: String, CaseIterable, Sendable {
-    // What the state machine remembers
+    // Deduplication in the state machine
     /// A proposal that was executed is executed again.
     case repeatExecutedAgain
-    /// An execution is forgotten while copies of it may still come.
+    /// An execution is forgotten while retries of it may still arrive.
     case forgottenTooEarly
-    /// A copy that comes after its first execution was forgotten is executed.
+    /// A retry that arrives after its first execution was forgotten is executed.
     case ageNotChecked
 
-    // What clients are told
-    /// A proposal that was answered is answered again when it is met once more.
+    // Responses to clients
+    /// An answered proposal is answered again when another copy of it is applied.
     case answeredTwice
-    /// An attempt that may have been taken counts as refused.
+    /// An attempt that may have been accepted counts as refused.
     case unknownCalledUndone
     /// An attempt that is committed and not applied yet counts as refused.
     case committedCalledUndone
-    /// An attempt that nothing is known of counts as refused when the proposal's time is over.
+    /// An attempt without a result counts as refused when the proposal times out.
     case inFlightCalledUndone
-    /// The same when the node stops.
+    /// An attempt without a result counts as refused when the node stops.
     case inFlightForgottenAtStop
 
     // Attempts
-    /// What was refused is not proposed again.
+    /// A refused proposal is not retried.
     case parkedProposalForgotten
-    /// What came with a snapshot is not asked for again.
+    /// A proposal whose entry arrived in a snapshot is not retried for its outcome.
     case committedProposalForgotten
-    /// What a batch has no room for is lost.
+    /// Proposals that do not fit in a batch are lost.
     case restOfBatchForgotten
-    /// Batches that got lost hold up all that come after them.
+    /// Lost batches block all later ones.
     case lostBatchesNotReleased
-    /// A proposal whose time is over goes on waiting.
+    /// A proposal keeps waiting after its deadline.
     case deadlineIgnored
 
     // Reads
+    /// A read is served before its read index is applied.
     case readBeforeApplied
-    /// What the core could not confirm goes ahead.
+    /// A read that the core could not confirm is served.
     case failedReadServed
-    /// A read that failed is not asked again.
+    /// A failed read is not retried.
     case parkedReadForgotten
-    /// The state counts as new as soon as the leader has answered, and not when it has reached that place.
+    /// The state counts as fresh once the leader has answered, before the read index is applied.
     case freshBeforeApplied
 
-    // The intake
-    /// Nobody is woken for what comes after the first time.
+    // Request intake
+    /// The driver is woken only for the first batch.
     case wokenOnce
 }
 
-/// The mistake that is built in, if any. Only builds with the define `CONCLAVE_MUTANTS` can have one; elsewhere this takes no space and no time.
+/// Holds the injected fault, if any. Only builds that define `CONCLAVE_MUTANTS` can have one; in other builds this type
+/// costs no space or time.
 package struct RequestFlaw: Hashable, Sendable {
     #if CONCLAVE_MUTANTS
         private let fault: PlantedRequestFault?

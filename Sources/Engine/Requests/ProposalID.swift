@@ -1,4 +1,4 @@
-/// Names one proposal, so that it is executed once however often it is proposed.
+/// Identifies a proposal, so that it is executed once however often it is proposed.
 package struct ProposalID: Hashable, Sendable {
     package let high: UInt64
     package let low: UInt64

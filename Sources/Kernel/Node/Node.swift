@@ -28,8 +28,8 @@ package final class Node: ReplicatedLog {
     private let store: StateStore
     private let keyring: Keyring
     private let space: DiskSpace
-    private let book: ProposalBook
-    private let intake: Intake
+    private let book: ProposalTracker
+    private let intake: RequestInbox
     private let log: LogThread<PosixLogDirectory>
     private let snapshots: SnapshotDepot
     private let driver: NIOLoopBound<RaftDriver>
@@ -86,9 +86,9 @@ package final class Node: ReplicatedLog {
         space = DiskSpace(path: settings.logDirectory, reserveByteCount: settings.reserveFreeByteCount)
         let core = try RaftCore(
             id: settings.id, incarnation: settings.incarnation, settings: settings.raft, recovered: opened.state, now: BootClock.now)
-        let logCut = try store.rekeying().logCut
-        let book = ProposalBook(countMax: settings.proposalsMax, byteCountMax: settings.proposalBytesMax)
-        let intake = Intake(readCountMax: settings.readsMax)
+        let logCut = try store.rekeying().logCompactionIndex
+        let book = ProposalTracker(countMax: settings.proposalsMax, byteCountMax: settings.proposalBytesMax)
+        let intake = RequestInbox(readCountMax: settings.readsMax)
         let board = NodeBoard()
         let post = DriverPost(eventLoop: eventLoop)
         // What waits for the disk is bounded by the core: by what a leader leaves uncommitted, and by what it has under way to a follower.
@@ -122,7 +122,7 @@ package final class Node: ReplicatedLog {
         post.deliver(to: driver)
         driver.onHalt = listener.halted
         driver.onStanding = { [weak self, tasks = leaderTasks.value] in
-            if let self { tasks.follow(self) }
+            if let self { tasks.reconcile(self) }
         }
         driver.peers = try peers(self)
         driver.start()
@@ -158,9 +158,9 @@ package final class Node: ReplicatedLog {
     private func openAnchor() -> ProposalID? {
         guard let trail = settings.trail, board.featureLevel >= .v0_8, let (requests, former) = trail.receipts.takeBatch() else { return nil }
         let head = trail.head
-        let anchor = AnchorTrail(of: id, from: former, to: head, loss: nil, paid: requests.map { AuditDebt.Key(node: id, request: $0) })
+        let anchor = AnchorTrail(of: id, from: former, to: head, loss: nil, cleared: requests.map { PendingAuditRecords.Key(node: id, request: $0) })
         let mutation = Mutation(account: .nobody, at: WallClock.now, keyTerm: keyring.currentTerm, command: .anchorTrail(anchor))
-        return open(mutation, onlyIn: nil) { trail.receipts.endTurn(at: (try? $0.get()) == .done ? head : nil) }
+        return open(mutation, onlyIn: nil) { trail.receipts.endAnchor(at: (try? $0.get()) == .done ? head : nil) }
     }
 
     /// - Parameter term: The log takes the mutation from the leader of that term alone.
@@ -169,7 +169,7 @@ package final class Node: ReplicatedLog {
     }
 
     /// Seals a mutation, and notes who waits for it. Returns nil if it is refused, and `completion` has heard why, or if it is held back.
-    private func open(_ mutation: Mutation, onlyIn term: Term?, completion: @escaping ProposalBook.Completion) -> ProposalID? {
+    private func open(_ mutation: Mutation, onlyIn term: Term?, completion: @escaping ProposalTracker.Completion) -> ProposalID? {
         func refuse(_ failure: ProposalFailure) -> ProposalID? {
             completion(.failure(failure))
             return nil
@@ -182,16 +182,16 @@ package final class Node: ReplicatedLog {
         mutation.level = board.featureLevel
         guard mutation.command.level <= mutation.level else { return refuse(.needsUpgrade) }
         mutation.origin = settings.trail.flatMap { trail in
-            let call = mutation.origin?.call ?? OpenRecord.current?.record
-            guard call != nil || trail.recording.isOn, !trail.isGivenUp else { return nil }
+            let call = mutation.origin?.call ?? AuditRecordBuilder.current?.record
+            guard call != nil || trail.recording.isOn, !trail.hasExceededPendingLimit else { return nil }
             return Origin(node: id, recordCount: trail.head.count, call: call)
         }
         let sealed = keyring.sealLogEntry(mutation.encode().span.bytes)
         if needsReserve, !takeFromReserve(sealed.count, for: mutation) { return refuse(.diskFull) }
         let command = Raft.Command(sealed, onlyIfTerm: term, featureLevel: mutation.level.rawValue)
         guard book.open(mutation.id, command, completion: completion) else { return refuse(.overloaded) }
-        if clock.verdict(on: mutation.claimedPresent) == .confirmed { return mutation.id }
-        hold(mutation.id, untilConfirmed: mutation.claimedPresent)
+        if clock.verdict(on: mutation.claimedCurrentTime) == .confirmed { return mutation.id }
+        hold(mutation.id, untilConfirmed: mutation.claimedCurrentTime)
         return nil
     }
 
@@ -241,7 +241,7 @@ package final class Node: ReplicatedLog {
         return age.map { $0.nanoseconds / 1_000_000 + 1 }
     }
 
-    private func wake() { onLoop { $0.takeIntake() } }
+    private func wake() { onLoop { $0.drainInbox() } }
 
     // MARK: Peers
 
@@ -270,7 +270,7 @@ package final class Node: ReplicatedLog {
     /// Does these while this node leads, from now on.
     package func lead(with tasks: [any LeaderTask]) async {
         // Fails only when the event loop is gone, and the node with it.
-        try? await eventLoop.submit { [self] in leaderTasks.value.take(tasks, on: self) }.get()
+        try? await eventLoop.submit { [self] in leaderTasks.value.setTasks(tasks, on: self) }.get()
     }
 
     /// See ``IdentityClaims/Reach/kept``. On the event loop.
@@ -309,7 +309,7 @@ package final class Node: ReplicatedLog {
     /// Reads that wait for their index, or for the state to reach it. On the event loop.
     var waitingReadCount: Int { driver.value.reads.count }
     /// How long this node's proposals took to be applied.
-    package var commits: LatencyHistogram { book.commits }
+    package var commits: LatencyHistogram { book.commitLatency }
     /// How long the log's disk took to make a group of entries durable.
     package var logSyncs: LatencyHistogram { log.syncs }
     /// How long the current write to the log or the state has taken, in seconds.

@@ -34,7 +34,7 @@ package struct NodeSettings: Sendable {
     /// Size of the log's segments, in bytes.
     package var segmentByteCount = 64 << 20
 
-    /// If the node keeps one, its proposals leave their records in the state: see ``AuditDebt``.
+    /// If the node keeps one, its proposals leave their records in the state: see ``PendingAuditRecords``.
     package var trail: Trail?
 
     package init(

@@ -2,38 +2,40 @@ package import API
 package import ArgumentParser
 package import State
 
-/// One thing that the program can do, such as KMS or backups: all that a module adds to the kernel.
+/// A feature module, such as KMS or backups. It declares everything that the module adds to the kernel.
 ///
-/// The static members need no node. An instance is the capability's part of one running node, and is used from any thread.
-/// No member has a default, so that a new capability answers every question.
+/// The static members need no node. An instance is the capability's part of one running node, and is used from any
+/// thread. No member has a default, so a new capability must consider each one.
 package protocol Capability: Sendable {
-    /// Its commands and tables in the replicated state; `.none` without any.
+    /// The capability's commands and tables in the replicated state; `.none` if it has none.
     static var state: StateDescription { get }
-    /// What clients call.
+    /// The AWS services that the capability offers to clients.
     static var services: [Service] { get }
     /// Subcommands of `conclave`.
     static var commands: [any ParsableCommand.Type] { get }
     /// Subcommands of `conclave operator`.
     static var operatorCommands: [any ParsableCommand.Type] { get }
-    /// What it answers on the admin socket.
+    /// The requests that the capability handles on the admin socket.
     static var requests: [AdminRoute<Self>] { get }
 
-    /// Starts what runs on every node. The node speaks to its peers by now, but may not have caught up with them.
+    /// Starts the work that runs on every node. The node's peer links are up by now, but it may not have caught up yet.
     init(on node: NodeContext)
 
-    /// What its operations share on one node, such as a cache. Called once, to make the ``Services``.
+    /// Creates the per-node objects that the capability's operations share, such as caches. Called once, to build the
+    /// ``Services``.
     func makeComponents() -> [any Component]
 
     /// Called once, when the node is about to serve clients.
     ///
-    /// - Returns: What the node does whenever it leads.
+    /// - Returns: The tasks to run whenever this node is the leader.
     func serve(_ services: Services) -> [any LeaderTask]
 
     /// Called at each scrape; must not block.
     func addMetrics(to page: inout MetricsPage)
 
-    /// What needs attention now, as this node sees it. Called every few seconds once the node serves clients, also without a majority, and never
-    /// twice at a time. It may read a few rows, but none per secret, and must not block its thread. If it throws or hangs, that is a finding.
+    /// Returns the problems that this node currently sees. Called every few seconds once the node serves clients, even
+    /// without quorum, and never concurrently. It may read a few rows, but none per secret, and must not block its
+    /// thread. If it throws or hangs, that is itself reported as a finding.
     func findings() async throws -> [Finding]
 
     /// Called after the last request of a client or an operator, and before the node's log is closed.

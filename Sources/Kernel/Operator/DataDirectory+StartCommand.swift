@@ -3,26 +3,25 @@ internal import Crypto
 package import Encodings
 internal import Glibc
 
-/// What an operator is told to type next.
+/// Builds the `conclave serve` command that the operator is told to run next.
 extension DataDirectory {
-    /// The command that starts the node that has just been made here.
+    /// Returns the command that starts the node that was just created in this directory.
     ///
-    /// - Parameters:
-    ///   - sealKeyFile: Where its seal key is.
-    ///   - api: Where clients reach it.
-    ///   - peers: Where other nodes reach it.
+    /// - Parameter key: The path of the node's seal key.
+    /// - Parameter api: The address that clients connect to.
+    /// - Parameter peers: The address that other nodes connect to.
     package func startCommand(sealKeyFile key: String, api: NodeAddress, peers: NodeAddress) -> String {
-        "conclave serve --data-dir \(path.forShell)" + (key == sealKeyFile ? "" : " --seal-key-file \(key.forShell)")
-            + Self.flags("listen", "api-advertise", api) + Self.flags("peer-listen", "peer-advertise", peers)
+        "conclave serve --data-dir \(path.shellQuoted)" + (key == sealKeyFile ? "" : " --seal-key-file \(key.shellQuoted)")
+            + Self.addressFlags("listen", "api-advertise", api) + Self.addressFlags("peer-listen", "peer-advertise", peers)
     }
 
-    /// A machine's name may lead to the loopback address on the machine itself (Debian's /etc/hosts gives it 127.0.1.1). So the node listens
-    /// everywhere, and tells others the name.
-    private static func flags(_ listen: String, _ advertise: String, _ address: NodeAddress) -> String {
+    /// A host name may resolve to a loopback address on the host itself (Debian's /etc/hosts maps it to 127.0.1.1). For
+    /// a DNS name, the node therefore listens on all interfaces and advertises the name.
+    private static func addressFlags(_ listen: String, _ advertise: String, _ address: NodeAddress) -> String {
         guard case .dns = SubjectAlternativeName(host: address.host), address.host != "localhost" else { return " --\(listen) \(address)" }
         return " --\(listen) 0.0.0.0:\(address.port) --\(advertise) \(address)"
     }
 
-    /// The same for a node that was made at another time, as far as the directory tells.
-    var startHint: String { "conclave serve --data-dir \(path.forShell)" + (access(sealKeyFile, F_OK) == 0 ? "" : " --seal-key-file FILE") }
+    /// The start command for an existing node, as far as it can be derived from the directory.
+    var startHint: String { "conclave serve --data-dir \(path.shellQuoted)" + (access(sealKeyFile, F_OK) == 0 ? "" : " --seal-key-file FILE") }
 }

@@ -4,56 +4,57 @@ internal import Glibc
 internal import Keyring
 internal import Processes
 
-/// The places in a node's data directory, and the lock that keeps a second process out.
+/// The paths in a node's data directory, and the lock that keeps a second process out.
 package struct DataDirectory: Sendable {
-    /// For somebody who names an endpoint to a command that needs a data directory.
-    package static let nodeOnly = "this command does not work over the API, so run it on a node's machine"
+    /// The hint for a user who gives an endpoint to a command that needs a data directory.
+    package static let nodeOnlyHint = "this command does not work over the API, so run it on a node's machine"
 
     package let path: String
 
     package init(path: String) { self.path = path }
 
-    /// The directory that a command is about.
+    /// Resolves the data directory of a command.
     ///
-    /// - Parameter flag: The value of `--data-dir`; without one the variable counts that `serve` reads.
+    /// - Parameter flag: The value of `--data-dir`. If nil, the environment variable that `serve` reads is used.
     package init(flag: String?) throws(CommandFailure) {
-        guard let path = flag ?? Variables.text(Variables.name(of: "data-dir")) else {
-            let why = Variables.text("AWS_ENDPOINT_URL") == nil ? "" : "; \(Self.nodeOnly)"
-            throw CommandFailure(description: "no data directory: give --data-dir, or CONCLAVE_DATA_DIR\(why)")
+        guard let path = flag ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "data-dir")) else {
+            let hint = EnvironmentVariables.text("AWS_ENDPOINT_URL") == nil ? "" : "; \(Self.nodeOnlyHint)"
+            throw CommandFailure(description: "no data directory: give --data-dir, or CONCLAVE_DATA_DIR\(hint)")
         }
-        self.path = try Given(text: path, origin: "--data-dir").read(Reader.path)
+        self.path = try RawSetting(text: path, origin: "--data-dir").parse(SettingParser.path)
     }
 
-    /// The seal's key that a command needs; see ``init(flag:)``.
-    package func sealKeyFile(flag: String?) throws(CommandFailure) -> String { try Self.givenSealKeyFile(flag: flag) ?? usualSealKeyFile }
+    /// Resolves the seal key file from the flag, the environment or the default; compare ``init(flag:)``.
+    package func sealKeyFile(flag: String?) throws(CommandFailure) -> String { try Self.givenSealKeyFile(flag: flag) ?? defaultSealKeyFile }
 
-    /// The file that the operator has named for the seal's key, if any.
+    /// Returns the seal key file that the operator named by flag or environment variable, if any.
     package static func givenSealKeyFile(flag: String?) throws(CommandFailure) -> String? {
-        guard let path = flag ?? Variables.text(Variables.name(of: "seal-key-file")) else { return nil }
-        return try Given(text: path, origin: "--seal-key-file").read(Reader.path)
+        guard let path = flag ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "seal-key-file")) else { return nil }
+        return try RawSetting(text: path, origin: "--seal-key-file").parse(SettingParser.path)
     }
 
     /// Wrapped keys; see `Keyring`.
     package var keyringFile: String { path + "/keyring" }
-    /// Default place of the seal's key. It belongs on another disk in a real deployment.
+    /// The seal key's path inside the directory. In production the key belongs on another disk.
     var sealKeyFile: String { path + "/seal.key" }
-    /// Where it is when nobody says: there, or else among the credentials that systemd hands to a service.
-    package var usualSealKeyFile: String {
-        guard access(sealKeyFile, F_OK) != 0, let credentials = Variables.text("CREDENTIALS_DIRECTORY") else { return sealKeyFile }
+    /// The seal key file to use if none is named: the one in this directory or, if that is missing, the systemd
+    /// credential.
+    package var defaultSealKeyFile: String {
+        guard access(sealKeyFile, F_OK) != 0, let credentials = EnvironmentVariables.text("CREDENTIALS_DIRECTORY") else { return sealKeyFile }
         let credential = credentials + "/seal.key"
         return access(credential, F_OK) == 0 ? credential : sealKeyFile
     }
     /// The replicated state.
     package var stateDirectory: String { path + "/state" }
-    /// Where a repair builds the next state.
+    /// The directory in which a repair builds the replacement state.
     package var newStateDirectory: String { path + "/state.new" }
-    /// The state that the last repair has replaced.
+    /// The state that the last repair replaced.
     package var damagedStateDirectory: String { path + "/state.damaged" }
     /// See ``DamageRecord``.
     package var damageFile: String { path + "/state-damage" }
-    /// Exists from a crash inside a transaction until the start that follows has found out why.
+    /// Created by a crash inside a transaction, and kept until the next start has determined the cause.
     package var crashMarkerFile: String { path + "/state-crash" }
-    /// Exists while a majority of the nodes agrees on another state than this node's.
+    /// Exists while a majority of the nodes agrees on a state that differs from this node's.
     package var outvotedFile: String { path + "/state-differs" }
     /// The log of mutations.
     var logDirectory: String { path + "/log" }
@@ -64,27 +65,27 @@ package struct DataDirectory: Sendable {
     /// Name of the region, one line.
     package var regionFile: String { path + "/region" }
     var tlsDirectory: String { path + "/tls" }
-    /// Certificate of the node's own authority, for clients to trust.
+    /// The cluster's CA certificate, for clients to trust.
     package var authorityCertificateFile: String { tlsDirectory + "/ca.pem" }
-    /// Names and addresses that the node's certificate is for, one a line.
+    /// The names and addresses that the node's certificate covers, one per line.
     var certificateNamesFile: String { tlsDirectory + "/names" }
-    /// Which node of which cluster this is; see `NodeIdentity`.
+    /// Identifies the node and its cluster; see `NodeIdentity`.
     package var identityFile: String { path + "/identity" }
-    /// Counts the node's lives.
+    /// A counter that increases with each start of the node.
     var incarnationFile: String { path + "/incarnation" }
     /// The nodes of the cluster, as last known.
     package var knownNodesFile: String { path + "/nodes" }
-    /// Whether the operator holds an upgrade, as this node has heard.
+    /// The operator's upgrade hold, as last known to this node.
     package var upgradeHoldFile: String { path + "/upgrade-hold" }
     /// Exists once the cluster has told this node that it is no longer a member.
     package var removedMarkerFile: String { path + "/removed" }
     /// Exists once this node has found that the leader's log contradicts an entry that it had committed.
     package var logConflictFile: String { path + "/log-conflict" }
-    /// Snapshot images, made here and on their way in.
+    /// Snapshot images, both those created here and those being received.
     package var snapshotDirectory: String { path + "/snapshots" }
-    /// The key of a node that has asked to join and has no answer yet.
+    /// The key of a node whose join request has not been answered yet.
     package var pendingJoinKeyFile: String { path + "/joining.key" }
-    /// Where `conclave cluster` speaks to the running node.
+    /// The socket on which commands such as `conclave cluster` reach the running node.
     package var adminSocket: String { path + "/admin.sock" }
     /// `host:port` of health and metrics while the node serves.
     package var opsAddressFile: String { path + "/ops-address" }
@@ -92,28 +93,28 @@ package struct DataDirectory: Sendable {
     package var addressFile: String { path + "/address" }
     var lockFile: String { DirectoryLock.file(in: path) }
 
-    /// Whether a node was made here or has joined.
-    package var holdsNode: Bool { access(keyringFile, F_OK) == 0 }
+    /// Whether a node was initialized in this directory, or has joined a cluster from it.
+    package var hasNode: Bool { access(keyringFile, F_OK) == 0 }
 
-    /// - Throws: ``CommandFailure`` if a node was made here or has joined, or if somebody broke off while one was made.
-    package func checkHoldsNone() throws(CommandFailure) {
-        guard !holdsNode else { throw CommandFailure(description: "'\(path)' already holds a node; start it with: \(startHint)") }
-        // The keyring comes last.
-        guard Self.names(in: stateDirectory).isEmpty else {
+    /// - Throws: ``CommandFailure`` if the directory has a node, or the remains of an interrupted initialization.
+    package func checkHasNoNode() throws(CommandFailure) {
+        guard !hasNode else { throw CommandFailure(description: "'\(path)' already holds a node; start it with: \(startHint)") }
+        // Initialization writes the keyring last, so state without a keyring may be left from an interrupted run.
+        guard Self.entryNames(in: stateDirectory).isEmpty else {
             throw CommandFailure(
                 description: "'\(path)' holds the state of a node, but not its keyring. If 'conclave operator init' was cut short here, empty the "
                     + "directory and try again. If a node has run here, put its file 'keyring' back.")
         }
     }
 
-    /// What lies in it; nothing where there is no directory.
-    var names: Set<String> { Self.names(in: path) }
+    /// The names of the directory's entries; empty if the directory does not exist.
+    var entryNames: Set<String> { Self.entryNames(in: path) }
 
-    private static func names(in path: String) -> Set<String> { Set((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []) }
+    private static func entryNames(in path: String) -> Set<String> { Set((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []) }
 
-    /// What lies in it but for the seal's key, which may be put there first, and what a new file system has.
-    package func names(besides sealKeyFile: String) -> Set<String> {
-        names.filter { $0 != "lost+found" && !Self.isSameFile("\(path)/\($0)", sealKeyFile) }
+    /// Returns the entries other than `lost+found` and the seal key, which the operator may have put there beforehand.
+    package func entryNames(besides sealKeyFile: String) -> Set<String> {
+        entryNames.filter { $0 != "lost+found" && !Self.isSameFile("\(path)/\($0)", sealKeyFile) }
     }
 
     package static func isSameFile(_ one: String, _ other: String) -> Bool {
@@ -121,48 +122,49 @@ package struct DataDirectory: Sendable {
         return stat(one, &first) == 0 && stat(other, &second) == 0 && first.st_dev == second.st_dev && first.st_ino == second.st_ino
     }
 
-    /// Takes the lock of an existing node's directory; the process holds it until it ends.
+    /// Locks an existing node's directory until the process exits.
     ///
-    /// - Throws: ``CommandFailure`` if there is no node, another process runs it, or others can read it.
+    /// - Throws: ``CommandFailure`` if there is no node, another process runs it, or other users can read the
+    ///   directory.
     package func lock() throws(CommandFailure) {
-        try checkHoldsNode()
-        try shutOthersOut()
+        try checkHasNode()
+        try restrictToOwner()
         try takeLock()
     }
 
-    /// - Throws: ``CommandFailure`` that says how a node comes into it.
-    package func checkHoldsNode() throws(CommandFailure) {
-        guard !holdsNode else { return }
-        // Whoever cannot enter it sees nothing in it.
-        guard errno != EACCES else { throw ofAnotherUser }
+    /// - Throws: ``CommandFailure`` with instructions for creating a node, if the directory has none.
+    package func checkHasNode() throws(CommandFailure) {
+        guard !hasNode else { return }
+        // Without permission to enter it, the directory would appear to have no node.
+        guard errno != EACCES else { throw wrongOwnerError }
         throw CommandFailure(
             description:
                 "'\(path)' holds no node; make a cluster with: conclave operator init --data-dir '\(path)' --region us-east-1, or join one "
                 + "with: conclave serve --data-dir '\(path)' --join HOST:PORT")
     }
 
-    /// - Throws: ``CommandFailure`` if no node is here, or that of another user, who could not read what we write.
-    func checkIsOwn() throws(CommandFailure) {
+    /// - Throws: ``CommandFailure`` if there is no node, or if it belongs to another user, who could not read the files
+    ///   that this process writes.
+    func checkOwnedByCurrentUser() throws(CommandFailure) {
         var status = stat()
-        // Its directory may be root's, as that of a mounted volume.
+        // Checks the keyring's owner, since the directory itself may belong to root, as on a mounted volume.
         guard stat(keyringFile, &status) == 0 else {
-            throw errno == EACCES ? ofAnotherUser : CommandFailure(description: "'\(path)' holds no node")
+            throw errno == EACCES ? wrongOwnerError : CommandFailure(description: "'\(path)' holds no node")
         }
-        guard status.st_uid == geteuid() else { throw ofAnotherUser }
+        guard status.st_uid == geteuid() else { throw wrongOwnerError }
     }
 
-    private var ofAnotherUser: CommandFailure { CommandFailure(description: "'\(path)' belongs to another user; run conclave as its owner") }
+    private var wrongOwnerError: CommandFailure { CommandFailure(description: "'\(path)' belongs to another user; run conclave as its owner") }
 
-    /// Takes the lock of a directory that may hold no node yet.
+    /// Locks a directory that may have no node yet.
     ///
-    /// - Parameters:
-    ///   - what: What a process runs that has it.
-    ///   - remedy: What to do then.
+    /// - Parameter what: Describes what the lock's holder is running, for the error message.
+    /// - Parameter remedy: The advice to give if the lock is already held.
     package func takeLock(of what: String = "the node", else remedy: String = "stop it first") throws(CommandFailure) {
         try DirectoryLock.take(in: path, of: what, else: remedy)
     }
 
-    /// The region that the node was made for.
+    /// Reads the region that the node was created for.
     package func region() throws(CommandFailure) -> String {
         let text = try TextFile.read(regionFile)
         let name = text.hasSuffix("\n") ? String(text.dropLast()) : text
@@ -174,47 +176,49 @@ package struct DataDirectory: Sendable {
         return name
     }
 
-    /// Clients read the authority's certificate here. Versions that did not synchronise the file could lose its content in a power cut.
-    package func mendAuthorityCertificate(_ authorityPEM: String) throws(CommandFailure) {
+    /// Rewrites the CA certificate file, which clients read, if it is missing or incomplete. Releases that did not sync
+    /// the file could lose its content in a power cut.
+    package func repairAuthorityCertificate(_ authorityPEM: String) throws(CommandFailure) {
         if let text = try? TextFile.read(authorityCertificateFile), text.contains("-----END CERTIFICATE-----") { return }
         try TextFile.write(authorityPEM, to: authorityCertificateFile)
     }
 
-    /// Closes the directory to others, if it is ours: `mkdir` leaves it open, and `StateDirectory` of systemd opens it again at each start.
+    /// Restricts the directory to its owner, if that is the current user. `mkdir` leaves it accessible to others, and
+    /// systemd's `StateDirectory` resets its mode at each start.
     ///
-    /// - Returns: The mode that it had, if it was changed.
-    /// - Throws: As ``checkAccess()``, for one that we cannot close.
+    /// - Returns: The previous mode, if it was changed.
+    /// - Throws: The error of ``checkAccess()`` if the directory cannot be restricted.
     @discardableResult
-    func shutOthersOut() throws(CommandFailure) -> UInt32? {
+    func restrictToOwner() throws(CommandFailure) -> UInt32? {
         do throws(CommandFailure) {
             try checkAccess()
             return nil
         } catch {
-            guard let mode = ownMode, chmod(path, 0o700) == 0 else { throw error }
+            guard let mode = modeIfOwned, chmod(path, 0o700) == 0 else { throw error }
             return mode & 0o7777
         }
     }
 
-    /// Refuses a directory that ``shutOthersOut()`` could not close.
-    package func checkCanBeClosed() throws(CommandFailure) {
-        do throws(CommandFailure) { try checkAccess() } catch { if ownMode == nil { throw error } }
+    /// Throws for a directory that ``restrictToOwner()`` could not restrict.
+    package func checkCanRestrictToOwner() throws(CommandFailure) {
+        do throws(CommandFailure) { try checkAccess() } catch { if modeIfOwned == nil { throw error } }
     }
 
-    /// Nil for what is no directory of ours.
-    private var ownMode: mode_t? {
+    /// The directory's mode; nil unless the path is a directory that the current user owns.
+    private var modeIfOwned: mode_t? {
         var status = stat()
         return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR && status.st_uid == geteuid() ? status.st_mode : nil
     }
 
-    /// Refuses a directory that is not there, or that others can enter.
+    /// Throws if the directory does not exist, or if other users can access it.
     func checkAccess() throws(CommandFailure) {
         var status = stat()
         guard stat(path, &status) == 0 else { throw CommandFailure(description: "cannot inspect '\(path)': \(String(cString: strerror(errno)))") }
         guard status.st_mode & S_IFMT == S_IFDIR else { throw CommandFailure(description: "'\(path)' is not a directory") }
-        switch FileAccess(status).objection(for: .own) {
-        case .anotherOwner: throw ofAnotherUser
-        case .everybody, .anotherGroup:
-            // Where a volume is mounted, its directory is often root's, and nobody else can close it.
+        switch FileAccess(status).violation(for: .current) {
+        case .ownedByOtherUser: throw wrongOwnerError
+        case .worldAccessible, .accessibleToOtherGroup:
+            // The root directory of a mounted volume often belongs to root, so no other user can change its mode.
             let remedy = status.st_uid == geteuid() ? "run: chmod 700 '\(path)'" : "name a directory inside of it, like '\(path)/conclave'"
             throw CommandFailure(description: "'\(path)' is open to others; \(remedy)")
         case nil: break

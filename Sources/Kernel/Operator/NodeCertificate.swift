@@ -6,25 +6,28 @@ package import State
 internal import Synchronization
 internal import TLS
 
-/// The certificate that clients see: issued by the cluster's authority, or the operator's files.
+/// The certificate that clients see, either issued by the cluster's CA or loaded from the operator's files.
 ///
-/// The server's key exists in memory only and is made anew at each start and renewal.
+/// The key of an issued certificate exists only in memory, and is regenerated at each start and renewal.
 package struct NodeCertificate {
-    /// Age at which the node issues the next one, in seconds: two thirds of the validity.
+    /// The age in seconds at which the node renews the certificate: two thirds of its validity.
     package static let renewalSeconds = ClusterAuthority.apiValiditySeconds / 3 * 2
 
-    /// A fresh server certificate from the cluster's authority.
+    /// Issues a new server certificate from the cluster's CA.
     package static func issue(names: [String], record: ClusterRecord, store: StateStore, now: Int64) throws -> Credential {
-        // An address with a zone, like fe80::1%eth0, can be listened at and stands in no certificate.
+        // An address with a zone, like fe80::1%eth0, is a valid listen address but cannot appear in a certificate, so
+        // it is skipped.
         try ClusterAuthority(record, keyring: store.keyring).apiCredential(names: names.compactMap { SubjectAlternativeName(host: $0) }, now: now)
     }
 
-    /// The operator's own certificate, once a client has been served with it for a try.
+    /// Loads the operator's own certificate and tests it with an in-memory handshake.
     ///
-    /// - Throws: `KeyringError` for a key file that is missing or open to others; ``CommandFailure`` that names the file and what is wrong with it.
+    /// - Throws: `KeyringError` if the key file is missing or accessible to others; ``CommandFailure`` that names the
+    ///   faulty file and the problem.
     package static func load(certificate: String, key: String) throws -> Credential {
         let certificatePEM = try TextFile.readPEM(certificate)
-        // Before the key file is blamed for being open to others, as certificates are.
+        // Detects swapped files first. Otherwise the certificate, given as the key, would be rejected for being
+        // readable by others.
         guard !certificatePEM.contains("PRIVATE KEY-----") || certificatePEM.contains("BEGIN CERTIFICATE") else {
             throw CommandFailure(
                 description: "'\(certificate)' cannot be used for TLS: it holds a key and no certificate; "
@@ -32,7 +35,7 @@ package struct NodeCertificate {
         }
         let credential = Credential(certificatePEM: certificatePEM, privateKeyPEM: try PrivateFile.readText(key))
         do throws(CredentialError) {
-            try credential.rehearse()
+            try credential.checkHandshake()
         } catch {
             let files =
                 switch error.part {
@@ -46,18 +49,18 @@ package struct NodeCertificate {
     }
 }
 
-/// The certificate that clients see now, for monitoring and the log. Safe from any thread.
+/// The certificate that is currently served to clients, for monitoring and logging. Thread-safe.
 package final class ServedCertificate: Sendable {
     private let served = Mutex<Certificate?>(nil)
 
     package init() {}
 
-    /// Until when it holds, in seconds since 1970; nil before there is one.
+    /// The expiry time in seconds since 1970; nil until a certificate is set.
     package var notAfter: Int64? { served.withLock { $0 }?.notAfter }
 
     var validity: (notBefore: Int64, notAfter: Int64)? { served.withLock { $0 }.map { ($0.notBefore, $0.notAfter) } }
 
-    /// The names and addresses that it is for.
+    /// The DNS names and IP addresses that the certificate covers.
     package var hosts: [String] {
         (served.withLock { $0 }?.names ?? []).compactMap { name in
             switch name {
@@ -69,29 +72,29 @@ package final class ServedCertificate: Sendable {
 
     func isIssued(by authority: Certificate) -> Bool { served.withLock { $0 }?.isIssued(by: authority) ?? false }
 
-    package func note(_ credential: Credential) throws {
+    package func update(_ credential: Credential) throws {
         let certificate = try Certificate(pem: credential.certificatePEM)
         served.withLock { $0 = certificate }
     }
 }
 
-/// Names and addresses that a node's API certificate is for: a file, one a line.
+/// The file that lists the names and addresses for a node's API certificate, one per line.
 package enum CertificateNames {
     package static func write(_ names: [String], to directory: DataDirectory) throws(CommandFailure) {
         try TextFile.write((["localhost", "127.0.0.1", "::1"] + names).joined(separator: "\n") + "\n", to: directory.certificateNamesFile)
     }
 
-    /// Those of the directory and `more`, each once.
+    /// Returns the stored names followed by `more`, without duplicates.
     package static func read(_ directory: DataDirectory, more: [String]) throws(CommandFailure) -> [String] {
-        let kept = try TextFile.read(directory.certificateNamesFile).split(whereSeparator: \.isNewline).map(String.init)
-        guard kept.contains(where: \.isVisibleASCII) else {
+        let stored = try TextFile.read(directory.certificateNamesFile).split(whereSeparator: \.isNewline).map(String.init)
+        guard stored.contains(where: \.isVisibleASCII) else {
             throw CommandFailure(
                 description: "'\(directory.certificateNamesFile)' holds no names: a power cut may have emptied it; write the names and addresses "
                     + "by which clients call this node into it, one a line, for example: "
                     + "printf 'localhost\\n127.0.0.1\\n' > '\(directory.certificateNamesFile)'")
         }
         var names: [String] = []
-        for name in kept + more where !names.contains(name) { names.append(name) }
+        for name in stored + more where !names.contains(name) { names.append(name) }
         return names
     }
 }

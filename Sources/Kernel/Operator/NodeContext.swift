@@ -6,7 +6,7 @@ package import Node
 package import State
 internal import Synchronization
 
-/// A running node, as capabilities and the operator's requests see it. Safe from any thread.
+/// A running node, as capabilities and admin requests see it. Thread-safe.
 package final class NodeContext: Sendable {
     package let member: ClusterMember
     package let store: StateStore
@@ -15,28 +15,29 @@ package final class NodeContext: Sendable {
     package let trail: Trail?
     package let counters: RequestCounters
     package let logger: Logger
-    package let findings: FindingBoard
+    package let findings: FindingRegistry
     let flags: [StatusFlag]
     let isCompacting = Atomic(false)
-    private let preparations: [any Sendable]
+    private let preparedValues: [any Sendable]
     private let openServices = Mutex<Services?>(nil)
 
     /// - Parameter prepared: See ``prepared(_:)``.
     package init(
         member: ClusterMember, store: StateStore, directory: DataDirectory, trail: Trail?, counters: RequestCounters, flags: [StatusFlag],
-        findings: FindingBoard, prepared: [any Sendable], logger: Logger
+        findings: FindingRegistry, prepared: [any Sendable], logger: Logger
     ) {
         (self.member, self.store, self.directory, self.trail) = (member, store, directory, trail)
-        (self.counters, self.flags, self.findings, preparations, self.logger) = (counters, flags, findings, prepared, logger)
+        (self.counters, self.flags, self.findings, preparedValues, self.logger) = (counters, flags, findings, prepared, logger)
     }
 
-    /// What the executable has made for a capability before the node ran: its settings, or its listener on the peer port.
+    /// Returns a value that the executable created for a capability before the node started, such as its settings or
+    /// its listener on the peer port.
     package func prepared<Value>(_ type: Value.Type) -> Value {
-        for case let value as Value in preparations { return value }
+        for case let value as Value in preparedValues { return value }
         preconditionFailure("the executable prepares no \(type)")
     }
 
-    /// The node serves clients from now on.
+    /// Marks the node as serving clients.
     package func open(_ services: Services) { openServices.withLock { $0 = services } }
 
     /// - Throws: ``CommandFailure`` before the node serves clients.

@@ -10,9 +10,9 @@ package import State
 package import struct Raft.Membership
 package import struct Raft.NodeID
 
-/// What a node keeps on disk, open: the replicated state, and what the node needs to drive its log.
+/// A node's opened on-disk data: the replicated state, and the settings needed to run its log.
 package struct NodeData {
-    /// Writes are refused while the file system has less free space, unless the operator sets another number.
+    /// By default, writes are refused while the file system has fewer free bytes than this.
     package static let reserveFreeByteCountDefault = 256 << 20
 
     package let store: StateStore
@@ -25,25 +25,25 @@ package struct NodeData {
 }
 
 extension DataDirectory {
-    /// Begins a new incarnation of the node.
+    /// Builds the node's settings. This increments the incarnation counter on disk.
     package func nodeSettings(keyring: Keyring, node: NodeID, reserveFreeByteCount: Int = 0) throws -> NodeSettings {
         guard let tag = UInt64(keyring.clusterID.prefix(16), radix: 16) else { preconditionFailure("a cluster id is 32 hexadecimal digits") }
         var settings = NodeSettings(
             logDirectory: logDirectory, snapshotDirectory: snapshotDirectory, clusterTag: tag, id: node,
             incarnation: try IncarnationCounter.next(path: incarnationFile),
-            // Node 1 made the cluster; every other one was let in by it.
+            // Node 1 founded the cluster; every other node joined later.
             founding: node == NodeID(1) ? Membership(voters: [node]) : .none)
         settings.reserveFreeByteCount = reserveFreeByteCount
         return settings
     }
 
-    /// Verifies the state, and opens it.
+    /// Verifies the state file and opens it.
     ///
-    /// - Parameter path: Another directory than ``stateDirectory``.
-    /// - Throws: ``StateDamage``, and as `StateStore.init`.
+    /// - Parameter path: A directory to use instead of ``stateDirectory``.
+    /// - Throws: ``StateDamage``, or any error of `StateStore.init`.
     package func openStore(keyring: Keyring, region: String, schema: Schema, at path: String? = nil) throws -> StateStore {
         var configuration = Environment.Configuration(path: path ?? stateDirectory)
-        // The log has every entry, so the last commit may be lost in a crash of the machine; see `Applier`.
+        // The log has every entry, so it is safe to lose the last commit if the machine crashes; see `Applier`.
         configuration.durability = .noMetaSync
         Compaction.removeLeftovers(in: configuration.path)
         try StateStore.verifyFile(in: configuration.path, schema: schema)
@@ -54,13 +54,13 @@ extension DataDirectory {
 }
 
 extension Refounding {
-    /// For a command: what goes wrong is said on standard error.
+    /// Sets up refounding for a CLI command, which reports fatal errors on standard error.
     ///
-    /// - Parameter undo: Called before the process ends for a disk that cannot be written.
+    /// - Parameter undo: Called before the process exits because the disk cannot be written.
     package init(_ data: NodeData, undo: @escaping @Sendable () -> Void = {}) {
-        self.init(data.settings, store: data.store, logger: .quiet) { sentence in
+        self.init(data.settings, store: data.store, logger: .quiet) { message in
             undo()
-            FileHandles.say(sentence)
+            FileHandles.printToStandardError(message)
             _exit(1)
         }
     }

@@ -2,9 +2,10 @@ package import API
 package import FoundationEssentials
 package import State
 
-/// The executable, which alone knows all capabilities.
+/// The executable, which is the only module that knows all capabilities.
 ///
-/// ArgumentParser makes a command from its type alone. So a command that needs them all, to open a store for example, is generic over this.
+/// ArgumentParser creates a command from its type alone, so a command that needs all capabilities, for example to open
+/// a store, is generic over this protocol.
 package protocol Program: Sendable {
     static var capabilities: [any Capability.Type] { get }
     static var statusFlags: [StatusFlag] { get }
@@ -12,10 +13,10 @@ package protocol Program: Sendable {
 
 extension Program {
     package static var schema: Schema { Schema(capabilities.map { $0.state }) }
-    package static var services: [Service] { capabilities.flatMap { $0.services } + [KernelLooks.service] }
+    package static var services: [Service] { capabilities.flatMap { $0.services } + [KernelQueries.service] }
 
     /// Whether the line is an ``AdminRequest`` of the kernel or of a capability.
-    package static func knowsRequest(_ line: Data) -> Bool {
+    package static func isKnownRequest(_ line: Data) -> Bool {
         ClusterRequest(line: line) != nil || ClusterAccountRequest(line: line) != nil
             || capabilities.flatMap { $0.requestTypes }.contains { $0.init(line: line) != nil }
     }

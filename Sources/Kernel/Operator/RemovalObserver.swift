@@ -1,8 +1,8 @@
-/// A ``Capability`` that keeps something on single nodes, outside the replicated state.
+/// A ``Capability`` that keeps data on individual nodes, outside the replicated state.
 package protocol RemovalObserver: Sendable {
-    /// Called before an operator's removal of a node, to save what only that node has.
+    /// Called before an operator removes a node, to save the data that only that node has.
     ///
-    /// - Returns: Sentences for the operator on what could not be saved. The node is removed all the same.
+    /// - Returns: Warnings for the operator about data that could not be saved. The node is removed regardless.
     /// - Throws: ``CommandFailure`` to refuse the removal.
     func prepareRemoval(of node: UInt64) async throws -> [String]
 }

@@ -5,7 +5,8 @@ internal import Glibc
 internal import NIOCore
 internal import TLS
 
-/// `conclave agent`: gives the application beside it a role, without a key in the application's configuration.
+/// `conclave agent`: provides a local application with a role's credentials, so that the application's configuration
+/// needs no access key.
 package struct AgentCommands: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "agent", abstract: "Give an application on this machine credentials, and keep secrets in files for it.",
@@ -66,7 +67,7 @@ package struct AgentCommands: AsyncParsableCommand {
         }
 
         func run() async throws {
-            let source = try identity.source(more: [
+            let source = try identity.source(extraFlags: [
                 "listen": once ? "none" : listen, "token-file": tokenFile, "token-owner": tokenOwner, "refresh-seconds": refreshSeconds,
                 "reload-pid-file": reloadPidFile, "reload-signal": reloadSignal, "reload-command": reloadCommand, "log-level": logLevel,
             ])
@@ -82,7 +83,7 @@ package struct AgentCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "credentials", abstract: "Print credentials once, as 'credential_process' of AWS's configuration file wants them.",
             discussion: "Example:\n  conclave agent credentials --config /etc/conclave/agent.yaml")
-        /// A client waits for them.
+        /// Kept low, since a client is waiting for the credentials.
         private static let attemptsMax = 3
         @OptionGroup var identity: IdentityOptions
 
@@ -90,7 +91,7 @@ package struct AgentCommands: AsyncParsableCommand {
             let source = try identity.source()
             var nodes = try Failover(source)
             let settings = try nodes.settings(source)
-            var schedule = Schedule(due: .now)
+            var schedule = RetrySchedule(due: .now)
             for attempt in 1... {
                 do throws(ClientFailure) {
                     let text = try await nodes.fetchCredentials(settings, logger: nil).processJSON
@@ -100,8 +101,8 @@ package struct AgentCommands: AsyncParsableCommand {
                     }
                     return
                 } catch {
-                    guard error.mayPass, attempt < Self.attemptsMax else { throw error }
-                    schedule.fail(at: .now, jitter: .random(in: 0...1))
+                    guard error.isRetryable, attempt < Self.attemptsMax else { throw error }
+                    schedule.recordFailure(at: .now, jitter: .random(in: 0...1))
                 }
                 try await Task.sleep(until: schedule.due)
             }

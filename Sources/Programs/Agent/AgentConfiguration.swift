@@ -3,77 +3,78 @@ internal import CommandLine
 internal import Glibc
 internal import Logging
 
-/// All that a running agent was told, and what follows from it for its files.
+/// The agent's complete configuration, and the checks on the files that it names.
 struct AgentConfiguration: Sendable {
     let nodes: Failover
     let settings: ClientSettings
-    private(set) var duties: AgentDuties
-    private let file: AgentFile?
+    private(set) var agentSettings: AgentSettings
+    private let file: AgentConfigFile?
     private let flags: [String: String]
     private let fileFlags: FileFlags
 
-    init(_ source: ClientSource, files: FileFlags) throws(CommandFailure) {
+    init(_ source: ClientSettingsSource, files: FileFlags) throws(CommandFailure) {
         let nodes = try Failover(source)
         self.nodes = nodes
         settings = try nodes.settings(source)
-        duties = try AgentDuties(source, flags: files)
+        agentSettings = try AgentSettings(source, flags: files)
         file = source.file
         flags = source.flags
         fileFlags = files
     }
 
-    /// The configuration as its file and its templates have it now, but for what only a start can change.
+    /// Reloads the configuration file and the templates. Settings that require a restart keep their current values.
     ///
-    /// - Throws: As at the start, for settings and paths that cannot be used.
+    /// - Throws: The same errors as at startup, for unusable settings and paths.
     func reread(logger: Logger) throws -> AgentConfiguration {
         let path = (file?.path).flatMap { Self.canBeReadAgain($0) ? $0 : nil }
-        guard path != nil || duties.files.contains(where: { $0.templatePath != nil }) else { return self }
-        let source = ClientSource(flags: flags, variable: Variables.text, file: try path.map { try AgentFile(path: $0) } ?? file)
+        guard path != nil || agentSettings.files.contains(where: { $0.templatePath != nil }) else { return self }
+        let source = ClientSettingsSource(flags: flags, variable: EnvironmentVariables.text, file: try path.map { try AgentConfigFile(path: $0) } ?? file)
         var next = try AgentConfiguration(source, files: fileFlags)
-        let needsRestart = next.duties.listener != duties.listener || next.duties.logLevel != duties.logLevel
-        next.duties.listener = duties.listener
-        next.duties.logLevel = duties.logLevel
+        let needsRestart = next.agentSettings.listener != agentSettings.listener || next.agentSettings.logLevel != agentSettings.logLevel
+        next.agentSettings.listener = agentSettings.listener
+        next.agentSettings.logLevel = agentSettings.logLevel
         try next.check(logger: logger)
         if needsRestart { logger.warning("a change of listen, token-file, token-owner or log-level takes effect at the next start") }
         logger.notice("read the configuration again", metadata: path.map { ["file": "\($0)"] })
         return next
     }
 
-    /// A pipe has nothing to read a second time.
+    /// False for standard input and pipes, which cannot be read a second time.
     private static func canBeReadAgain(_ path: String) -> Bool {
         var status = stat()
         return path != "/dev/stdin" && (stat(path, &status) != 0 || status.st_mode & S_IFMT == S_IFREG)
     }
 
-    /// Refuses paths that the agent must not write to. A directory that is missing may still come, and is reported at each look.
+    /// Rejects paths that the agent must not write to. A missing directory is tolerated, since it may appear later;
+    /// each refresh reports it.
     func check(logger: Logger) throws(ClientFailure) {
         let conflicts = self.conflicts
         for (file, _) in writtenFiles {
-            do throws(ClientFailure) { _ = try file.locate() } catch { if !error.mayPass { throw error } }
+            do throws(ClientFailure) { _ = try file.locate() } catch { if !error.isRetryable { throw error } }
             try conflicts.check(file)
         }
         if let file, file.isEmpty { logger.warning("the configuration file has no settings", metadata: ["file": "\(file.path)"]) }
     }
 
-    /// Looks at the file system each time.
+    /// Inspects the file system on every access.
     var conflicts: FileConflicts { FileConflicts(written: writtenFiles, read: readFiles) }
 
-    private var writtenFiles: [(file: PlacedFile, use: String)] {
-        var files: [(file: PlacedFile, use: String)] = duties.files.map { ($0.file, $0.use) }
-        if let listener = duties.listener { files.append((listener.token, "the token file")) }
+    private var writtenFiles: [(file: OutputFile, use: String)] {
+        var files: [(file: OutputFile, use: String)] = agentSettings.files.map { ($0.file, $0.use) }
+        if let listener = agentSettings.listener { files.append((listener.token, "the token file")) }
         return files
     }
 
     private var readFiles: [(path: String, use: String)] {
         var files: [(path: String, use: String)] = [("/proc/self/exe", "the agent's program")]
         if let file { files.append((file.path, "the configuration file")) }
-        if let path = duties.reload.pidFile { files.append((path, "the pid file")) }
-        return files + duties.files.compactMap(\.templatePath).map { ($0, "a template") } + settings.files
+        if let path = agentSettings.reload.pidFile { files.append((path, "the pid file")) }
+        return files + agentSettings.files.compactMap(\.templatePath).map { ($0, "a template") } + settings.files
     }
 }
 
 extension ClientSettings {
-    /// What a client with these settings reads, each with the words for its use.
+    /// The files that a client with these settings reads, each with a description of its purpose.
     var files: [(path: String, use: String)] {
         var files: [(path: String, use: String)] = []
         if let path = authoritiesFile { files.append((path, "the CA bundle")) }

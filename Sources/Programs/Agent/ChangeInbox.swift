@@ -1,45 +1,45 @@
 internal import AWSClient
 internal import Synchronization
 
-/// What a watcher has heard while the agent was busy. Safe from any thread; one task waits.
+/// Collects the changes that a watcher reports while the agent is busy. Thread-safe, but only one task may wait.
 final class ChangeInbox: Sendable {
-    struct News {
+    struct PendingChanges {
         /// Any secret may have changed.
-        var isAboutAll = false
+        var affectsAll = false
         var names: Set<String> = []
 
-        /// An ARN holds its secret's name. A match by chance costs one needless read.
-        func concerns(_ file: KeptFile) -> Bool { isAboutAll || file.secretIDs.contains { id in names.contains { id.contains($0) } } }
+        /// Matches by substring, since an ARN contains its secret's name. A false match costs one unnecessary read.
+        func affects(_ file: ManagedFile) -> Bool { affectsAll || file.secretIDs.contains { id in names.contains { id.contains($0) } } }
     }
 
-    private let news = Mutex(News())
-    private let bell = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    private let pending = Mutex(PendingChanges())
+    private let wakeUps = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
 
-    /// Until the task is cancelled.
+    /// Collects the watcher's events until the task is cancelled.
     func fill(from watcher: SecretWatcher) async {
         var watcher = watcher
         while let event = await watcher.next() { add(event) }
     }
 
     func add(_ event: SecretWatcher.Event) {
-        news.withLock { news in
+        pending.withLock { news in
             switch event {
-            case .readAgain: news.isAboutAll = true
+            case .readAgain: news.affectsAll = true
             case .changed(let changes): news.names.formUnion(changes.map(\.name))
             }
         }
-        bell.continuation.yield()
+        wakeUps.continuation.yield()
     }
 
-    func take() -> News { news.withLock { exchange(&$0, with: News()) } }
+    func take() -> PendingChanges { pending.withLock { exchange(&$0, with: PendingChanges()) } }
 
-    /// Returns at the deadline, or sooner if there is news or the task is cancelled.
+    /// Returns at the deadline, or earlier if a change arrives or the task is cancelled.
     func wait(until deadline: ContinuousClock.Instant) async {
-        let alarm = Task { [continuation = bell.continuation] in
+        let timer = Task { [continuation = wakeUps.continuation] in
             try await Task.sleep(until: deadline)
             continuation.yield()
         }
-        defer { alarm.cancel() }
-        for await _ in bell.stream { break }
+        defer { timer.cancel() }
+        for await _ in wakeUps.stream { break }
     }
 }

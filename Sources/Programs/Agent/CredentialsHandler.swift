@@ -6,21 +6,22 @@ internal import Synchronization
 internal import TLS
 internal import Telemetry
 
-/// One connection to the credentials endpoint: one request, one answer, and the end. Belongs to the channel's event loop.
+/// Handles one connection to the credentials endpoint: one request, one response, then close. Confined to the channel's
+/// event loop.
 final class CredentialsHandler: ChannelInboundHandler {
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundOut = HTTPServerResponsePart
 
-    /// For all of it. SDKs wait two seconds at most.
+    /// The timeout for the whole connection. SDKs wait at most two seconds.
     private static let timeout = TimeAmount.seconds(10)
 
-    private let door: CredentialsDoor
+    private let authorizer: CredentialsAuthorizer
     private let refusals: RefusalLog
     private var head: HTTPRequestHead?
     private var deadline: Scheduled<Void>?
 
-    init(door: CredentialsDoor, refusals: RefusalLog) {
-        self.door = door
+    init(authorizer: CredentialsAuthorizer, refusals: RefusalLog) {
+        self.authorizer = authorizer
         self.refusals = refusals
     }
 
@@ -33,14 +34,14 @@ final class CredentialsHandler: ChannelInboundHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         switch unwrapInboundIn(data) {
         case .head(let head): self.head = head
-        // Nobody asks with a body.
+        // Requests have no body, so any body is ignored.
         case .body: break
         case .end:
             guard let head else { return }
-            do throws(CredentialsDoor.Refusal) {
-                send(context, .ok, try door.credentials(for: head).containerJSON(at: WallClock.seconds))
+            do throws(CredentialsAuthorizer.Refusal) {
+                send(context, .ok, try authorizer.credentials(for: head).containerJSON(at: WallClock.seconds))
             } catch {
-                refusals.note(error)
+                refusals.record(error)
                 send(context, error.status, error.json)
             }
         }
@@ -66,14 +67,14 @@ final class CredentialsHandler: ChannelInboundHandler {
 @available(*, unavailable)
 extension CredentialsHandler: Sendable {}
 
-/// Says who was refused, a line a second at most for each reason. Safe from any thread.
+/// Logs refused requests, at most one line per second for each reason. Thread-safe.
 final class RefusalLog: Sendable {
     private let logger: Logger
     private let limiter = Mutex(RateLimiter())
 
     init(_ logger: Logger) { self.logger = logger }
 
-    func note(_ refusal: CredentialsDoor.Refusal) {
+    func record(_ refusal: CredentialsAuthorizer.Refusal) {
         guard let suppressed = limiter.withLock({ $0.admit(refusal.code) }) else { return }
         logger.info("refused to give out credentials", metadata: ["reason": "\(refusal.message)", "suppressed": "\(suppressed)"])
     }

@@ -8,25 +8,26 @@ internal import NIOHTTP1
 internal import NIOPosix
 internal import Synchronization
 
-/// The container credentials endpoint that all SDKs of AWS know, on loopback.
+/// Serves the container credentials endpoint that all AWS SDKs support, on loopback.
 struct CredentialsServer: Sendable {
-    /// One more is closed at once. Each has one request and ends within seconds.
+    /// Further connections are closed immediately. Each connection carries one request and ends within seconds.
     private static let connectionsMax = 64
 
-    /// What the application is to be told.
+    /// The URL that the application must be configured with.
     let url: String
     private let channel: any Channel
-    private let tokenFile: PlacedFile
+    private let tokenFile: OutputFile
 
-    /// Listens, then writes a new token: a second agent on the same port does not spoil the token of the first.
+    /// Binds the port before writing a new token, so that a second agent on the same port does not overwrite the first
+    /// one's token.
     ///
-    /// - Throws: ``CommandFailure`` for a port that is taken, ``ClientFailure`` for a token that cannot be written.
+    /// - Throws: ``CommandFailure`` if the port is in use; ``ClientFailure`` if the token cannot be written.
     static func start(_ listener: CredentialsListener, served: ServedCredentials, logger: Logger) async throws -> CredentialsServer {
         let token = makeToken()
-        let door = CredentialsDoor(token: token, served: served)
-        let seats = Seats(count: connectionsMax)
+        let authorizer = CredentialsAuthorizer(token: token, served: served)
+        let connections = ConnectionSlots(count: connectionsMax)
         let refusals = RefusalLog(logger)
-        // A name could lead elsewhere.
+        // Bind by address, since the name could resolve to something other than loopback.
         let host = listener.host.lowercased() == "localhost" ? "127.0.0.1" : listener.host
         let channel: any Channel
         do {
@@ -34,14 +35,14 @@ struct CredentialsServer: Sendable {
                 .serverChannelOption(.backlog, value: CInt(connectionsMax)).serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
                 .childChannelInitializer { channel in
                     channel.eventLoop.makeCompletedFuture {
-                        guard seats.take() else { throw ChannelError.ioOnClosedChannel }
-                        channel.closeFuture.whenComplete { _ in seats.giveBack() }
+                        guard connections.tryAcquire() else { throw ChannelError.ioOnClosedChannel }
+                        channel.closeFuture.whenComplete { _ in connections.release() }
                         var limits = NIOHTTPDecoderLimitConfiguration()
                         limits.maxHeaderListSize = 16_384
                         limits.maxHeaderFieldCount = 64
                         let pipeline = channel.pipeline.syncOperations
                         try pipeline.configureHTTPServerPipeline(withEncoderConfiguration: .init(), withDecoderLimitConfiguration: limits)
-                        try pipeline.addHandler(CredentialsHandler(door: door, refusals: refusals))
+                        try pipeline.addHandler(CredentialsHandler(authorizer: authorizer, refusals: refusals))
                     }
                 }
                 .bind(host: host, port: listener.port).get()
@@ -56,10 +57,11 @@ struct CredentialsServer: Sendable {
             throw error
         }
         let address = SocketAddress.text(host, channel.localAddress?.port ?? listener.port)
-        return CredentialsServer(url: "http://\(address)\(CredentialsDoor.path)", channel: channel, tokenFile: listener.token)
+        return CredentialsServer(url: "http://\(address)\(CredentialsAuthorizer.path)", channel: channel, tokenFile: listener.token)
     }
 
-    /// 256 random bits in hexadecimal digits, without a line end: SDKs send the file's whole content as a header.
+    /// Returns 256 random bits in hexadecimal, with no trailing newline because SDKs send the file's whole content as a
+    /// header.
     private static func makeToken() -> SecretBytes {
         let digits = Array("0123456789abcdef".utf8)
         return SecretBytes(count: 64) { text in
@@ -72,22 +74,22 @@ struct CredentialsServer: Sendable {
         }
     }
 
-    /// Requests that are being answered end by themselves.
+    /// Stops listening and removes the token file. In-flight requests finish on their own.
     func close() async {
-        // The file goes, and a link to it stays. The token is worthless from now on, also where it cannot be removed.
+        // Removes the file but leaves a symbolic link to it. The token is now worthless even if it cannot be removed.
         if let location = try? tokenFile.locate() { _ = location.withPath(of: location.name) { unlink($0) } }
-        // It can have failed already; nobody comes in either way.
+        // The channel may have failed already; either way it accepts no more connections.
         try? await channel.close()
     }
 }
 
-/// Counts who is in. Safe from any thread.
-private final class Seats: Sendable {
+/// Limits the number of open connections. Thread-safe.
+private final class ConnectionSlots: Sendable {
     private let free: Mutex<Int>
 
     init(count: Int) { free = Mutex(count) }
 
-    func take() -> Bool {
+    func tryAcquire() -> Bool {
         free.withLock { free in
             guard free > 0 else { return false }
             free -= 1
@@ -95,5 +97,5 @@ private final class Seats: Sendable {
         }
     }
 
-    func giveBack() { free.withLock { $0 += 1 } }
+    func release() { free.withLock { $0 += 1 } }
 }

@@ -2,17 +2,18 @@ internal import AWSClient
 internal import CommandLine
 
 extension FailoverClient {
-    /// A caller with rights to certain names only is denied a mistyped one.
+    /// Error codes that a mistyped name can cause. A caller whose access is limited to certain names gets
+    /// AccessDeniedException.
     private static let codesOfMistypedNames = ["ResourceNotFoundException", "AccessDeniedException"]
 
-    /// For a command that reads once: fetches the secrets, makes contents of them, and closes the connection.
+    /// Fetches the secrets, builds the contents from them, and closes the connection. For commands that read only once.
     ///
-    /// - Parameter make: Uses the references in their order.
-    /// - Throws: ``ClientFailure``, with a similar name for a secret that is missing or refused.
+    /// - Parameter make: Builds the contents; it must use the references in order.
+    /// - Throws: ``ClientFailure``, which suggests a similar name if a secret is missing or access is denied.
     mutating func readOnce<Contents>(
-        _ references: [Reference], _ make: (Readings) throws(ClientFailure) -> Contents
-    ) async throws(ClientFailure) -> (contents: Contents, readings: Readings) {
-        var readings = Readings()
+        _ references: [ValueReference], _ make: (FetchedVersions) throws(ClientFailure) -> Contents
+    ) async throws(ClientFailure) -> (contents: Contents, readings: FetchedVersions) {
+        var readings = FetchedVersions()
         do throws(ClientFailure) {
             readings = try await read(references)
             let contents = try make(readings)
@@ -20,7 +21,7 @@ extension FailoverClient {
             return (contents, readings)
         } catch {
             var suggestion: String?
-            let failed = references.first { (try? readings.reading(of: $0)) == nil }
+            let failed = references.first { (try? readings.version(of: $0)) == nil }
             if Self.codesOfMistypedNames.contains(error.code ?? ""), let failed, failed.source.kind == .secret {
                 suggestion = await self.suggestion(for: failed.source.id)
             }

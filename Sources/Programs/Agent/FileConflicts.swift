@@ -1,25 +1,26 @@
 internal import AWSClient
 internal import Glibc
 
-/// Finds the files that the agent would write although they have another use. Compares files, not the texts of their paths.
+/// Detects output files that are also used for something else. Compares the files themselves, not their path strings.
 struct FileConflicts {
-    /// A name finds a file that does not exist yet; an inode finds hard links, and names that differ in case where that means nothing.
+    /// A name identifies a file that does not exist yet. An inode catches hard links, and names that differ only in
+    /// case on a case-insensitive file system.
     private enum Key: Hashable {
         case name(String, directory: FileLocation.Inode)
         case file(FileLocation.Inode)
     }
 
     private var uses: [Key: [String]] = [:]
-    private var written: [PlacedFile: (use: String, keys: [Key])] = [:]
+    private var written: [OutputFile: (use: String, keys: [Key])] = [:]
 
-    /// As things are now: links and directories change.
+    /// Captures the current state of the file system; links and directories can change later.
     ///
     /// - Parameters:
-    ///   - written: Each with the words for its use.
-    ///   - read: The same for files that the agent only reads.
-    init(written: [(file: PlacedFile, use: String)], read: [(path: String, use: String)]) {
+    ///   - written: The files that the agent writes, each with a description of its purpose.
+    ///   - read: The files that the agent only reads, each with a description of its purpose.
+    init(written: [(file: OutputFile, use: String)], read: [(path: String, use: String)]) {
         for (file, use) in written {
-            // Nothing is written where a path leads nowhere.
+            // A path that cannot be resolved is never written, so it cannot conflict.
             guard let location = try? file.locate() else { continue }
             let keys = [Self.name(location)] + (location.status.map { [Key.file(FileLocation.Inode($0))] } ?? [])
             self.written[file] = (use, keys)
@@ -28,7 +29,7 @@ struct FileConflicts {
         }
         var status = stat()
         for (path, use) in read {
-            // Whoever reads the file reports what is wrong with its path.
+            // The code that reads the file reports any problem with its path.
             if let location = try? FileLocation(path) { add([Self.name(location)], "\(use) ('\(path)')") }
             if stat(path, &status) == 0 { add([.file(FileLocation.Inode(status))], "\(use) ('\(path)')") }
         }
@@ -37,11 +38,11 @@ struct FileConflicts {
         }
     }
 
-    /// Whether the file's path led to this place when the files were compared.
-    func covers(_ file: PlacedFile, at location: FileLocation) -> Bool { written[file]?.keys.first == Self.name(location) }
+    /// Whether the file's path resolved to this location when the conflicts were computed.
+    func covers(_ file: OutputFile, at location: FileLocation) -> Bool { written[file]?.keys.first == Self.name(location) }
 
-    /// - Throws: ``ClientFailure`` that names both uses.
-    func check(_ file: PlacedFile) throws(ClientFailure) {
+    /// - Throws: ``ClientFailure`` naming both uses, if the file has a conflict.
+    func check(_ file: OutputFile) throws(ClientFailure) {
         guard let entry = written[file] else { return }
         let own = "\(entry.use) ('\(file.path)')"
         guard let other = entry.keys.flatMap({ uses[$0] ?? [] }).first(where: { $0 != own }) else { return }

@@ -2,12 +2,12 @@ internal import AWSClient
 internal import CommandLine
 internal import Glibc
 
-/// Where a path leads at this moment: a directory, which is held open, and a name in it that is no symbolic link.
+/// A resolved path: a directory that is held open, and a name in it that is not a symbolic link.
 ///
-/// The path is resolved one name at a time, so that the owner of each link is seen, and a link that changes afterwards redirects nothing.
-/// Belongs to one thread.
+/// The path is resolved one component at a time, so that the owner of each link can be checked and a link that changes
+/// later has no effect. Confined to one thread.
 struct FileLocation {
-    /// Equal for all names of one file.
+    /// Identifies a file regardless of its name.
     struct Inode: Hashable {
         let device: dev_t
         let number: ino_t
@@ -18,29 +18,30 @@ struct FileLocation {
     /// Linux's own limit (path_resolution(7)).
     private static let linkCountMax = 40
 
-    /// As the operator wrote it.
+    /// The path as the operator wrote it.
     let path: String
     let name: String
-    /// A link on the way by which another user could lead a write to a place where that user may not write.
+    /// A symbolic link in the path with which another user could redirect a write to a location that this user may not
+    /// write to.
     let untrustedLink: (path: String, owner: uid_t)?
-    private let directory: HeldFile
-    private let file: HeldFile?
+    private let directory: PathDescriptor
+    private let file: PathDescriptor?
 
-    /// A link to a file that does not exist leads to the place of that file.
+    /// Resolves `path`. A dangling link resolves to the location of its missing target.
     ///
-    /// - Throws: ``ClientFailure``, which may pass if a directory on the way is missing or closed.
+    /// - Throws: ``ClientFailure``, which is retryable if a directory in the path is missing or inaccessible.
     init(_ path: String) throws(ClientFailure) {
-        var rest = Self.names(in: path)
-        var directory = try HeldFile.start(of: path)
-        var foreignLinks: [(link: HeldFile, isLast: Bool)] = []
+        var rest = Self.components(in: path)
+        var directory = try PathDescriptor.start(of: path)
+        var foreignLinks: [(link: PathDescriptor, isLast: Bool)] = []
         var linkCount = 0
         var name = ""
-        var file: HeldFile?
+        var file: PathDescriptor?
         while !rest.isEmpty {
             name = rest.removeFirst()
             guard var entry = try directory.entry(name) else {
                 if rest.isEmpty { break }
-                throw ClientFailure("there is no directory '\(directory.path(of: name))' for '\(path)'; create it", mayPass: true)
+                throw ClientFailure("there is no directory '\(directory.path(of: name))' for '\(path)'; create it", isRetryable: true)
             }
             if entry.status.st_mode & S_IFMT == S_IFLNK {
                 linkCount += 1
@@ -48,11 +49,12 @@ struct FileLocation {
                 if !Self.isTrusted(entry.status.st_uid) { foreignLinks.append((entry, rest.isEmpty)) }
                 guard entry.isInProc else {
                     let target = try entry.target()
-                    rest = Self.names(in: target) + rest
-                    if target.utf8.first == UInt8(ascii: "/") { directory = try HeldFile.start(of: target) }
+                    rest = Self.components(in: target) + rest
+                    if target.utf8.first == UInt8(ascii: "/") { directory = try PathDescriptor.start(of: target) }
                     continue
                 }
-                // Only the kernel can follow these: the text of /proc/1/root is "/", and that of /dev/stdout may be "pipe:[7]".
+                // Only the kernel can follow links in /proc: the target of /proc/1/root reads "/", and that of
+                // /dev/stdout may read "pipe:[7]".
                 guard !rest.isEmpty, let followed = try directory.entry(name, followsLink: true) else {
                     throw ClientFailure("'\(path)' leads to an open file of a process; give the path of a regular file")
                 }
@@ -65,51 +67,56 @@ struct FileLocation {
         self.name = name
         self.file = file
         self.directory = directory
-        // A user's link to a directory in a tree of the same user, like `current` of a deployment, gives that user nothing new.
+        // A user's link to a directory inside a tree that the same user owns, like a deployment's `current`, gives that
+        // user no new access.
         self.untrustedLink = foreignLinks.first { $0.isLast || !owners.contains($0.link.status.st_uid) }.map { ($0.link.path, $0.link.status.st_uid) }
     }
 
-    /// Of the file when the path was resolved; nil if there was none.
+    /// The file's status when the path was resolved; nil if the file did not exist.
     var status: stat? { file?.status }
     var directoryInode: Inode { Inode(directory.status) }
 
-    /// Whether the file itself is mounted, as `docker run -v FILE:FILE` and Kubernetes' `subPath` do it. False where /proc does not tell.
+    /// Whether the file itself is a mount point, as with `docker run -v FILE:FILE` or Kubernetes' `subPath`. False if
+    /// /proc is unavailable.
     var isMountPoint: Bool {
         guard let own = file?.mount, let around = directory.mount else { return false }
         return own != around
     }
 
-    /// Calls `body` with a path that leads to `name` in this very directory.
+    /// Calls `body` with a path to `name` in the held directory. If /proc is mounted, the path goes through the
+    /// descriptor and cannot be redirected.
     func withPath<Value>(of name: String, _ body: (String) throws -> Value) rethrows -> Value {
         defer { withExtendedLifetime(directory) {} }
         let held = "/proc/self/fd/\(directory.descriptor)"
         return try body(access(held, F_OK) == 0 ? "\(held)/\(name)" : directory.path(of: name))
     }
 
-    /// At least one. A slash at the end asks for a directory, as a dot there does.
-    private static func names(in path: String) -> [String] {
+    /// Splits a path into one or more components. A trailing slash requires a directory, so it becomes a final ".".
+    private static func components(in path: String) -> [String] {
         let names = path.utf8.split(separator: UInt8(ascii: "/")).map { String(decoding: $0, as: UTF8.self) }
         return names.isEmpty || path.utf8.last == UInt8(ascii: "/") ? names + ["."] : names
     }
 
-    /// In a user namespace the machine's root may have another number: that of the owner of `/`.
+    /// Trusts root and the current user. In a user namespace the host's root may have another ID, namely that of the
+    /// owner of `/`.
     private static func isTrusted(_ user: uid_t) -> Bool {
         var root = stat()
         return user == 0 || user == geteuid() || (stat("/", &root) == 0 && user == root.st_uid)
     }
 }
 
-/// A file of any type, held without being opened: a pipe does not block, and a device notices nothing.
-private final class HeldFile {
-    /// `O_PATH`, which Swift does not see.
+/// An `O_PATH` descriptor for a file of any type. The file is not really opened, so a pipe does not block and a device
+/// is unaffected.
+private final class PathDescriptor {
+    /// `O_PATH`, which Swift does not import.
     private static let pathOnly: CInt = 0o10000000
 
     let descriptor: CInt
-    /// With all links before it resolved.
+    /// The path with the links in all parent components resolved.
     let path: String
     let status: stat
 
-    /// Nil if there is no such file.
+    /// Returns nil if the file does not exist.
     private init?(_ name: String, in directory: CInt, path: String, flags: CInt) throws(ClientFailure) {
         var status = stat()
         let descriptor = openat(directory, name, Self.pathOnly | O_CLOEXEC | flags)
@@ -117,7 +124,7 @@ private final class HeldFile {
             let code = errno
             if descriptor >= 0 { close(descriptor) }
             if code == ENOENT { return nil }
-            throw ClientFailure("cannot reach '\(path)': \(String(cString: strerror(code)))", mayPass: code != ENOTDIR && code != ENAMETOOLONG)
+            throw ClientFailure("cannot reach '\(path)': \(String(cString: strerror(code)))", isRetryable: code != ENOTDIR && code != ENAMETOOLONG)
         }
         self.descriptor = descriptor
         self.path = path
@@ -126,18 +133,18 @@ private final class HeldFile {
 
     deinit { close(descriptor) }
 
-    /// The root, or the working directory.
-    static func start(of path: String) throws(ClientFailure) -> HeldFile {
+    /// Opens the directory in which resolution of `path` starts: the root or the working directory.
+    static func start(of path: String) throws(ClientFailure) -> PathDescriptor {
         let name = path.utf8.first == UInt8(ascii: "/") ? "/" : "."
-        guard let entry = try HeldFile(name, in: AT_FDCWD, path: name, flags: 0) else { throw ClientFailure("the working directory is gone") }
+        guard let entry = try PathDescriptor(name, in: AT_FDCWD, path: name, flags: 0) else { throw ClientFailure("the working directory is gone") }
         return entry
     }
 
-    func entry(_ name: String, followsLink: Bool = false) throws(ClientFailure) -> HeldFile? {
-        try HeldFile(name, in: descriptor, path: path(of: name), flags: followsLink ? 0 : O_NOFOLLOW)
+    func entry(_ name: String, followsLink: Bool = false) throws(ClientFailure) -> PathDescriptor? {
+        try PathDescriptor(name, in: descriptor, path: path(of: name), flags: followsLink ? 0 : O_NOFOLLOW)
     }
 
-    /// Of this directory, and of those above it that can be reached.
+    /// The owners of this directory and of its accessible ancestors.
     var ownersUpToRoot: [uid_t] {
         sequence(first: self) { below in
             (try? below.entry("..")).flatMap { FileLocation.Inode($0.status) == FileLocation.Inode(below.status) ? nil : $0 }
@@ -146,7 +153,7 @@ private final class HeldFile {
 
     func path(of name: String) -> String { path == "/" ? "/\(name)" : "\(path)/\(name)" }
 
-    /// Of a symbolic link.
+    /// Reads the target of this symbolic link.
     func target() throws(ClientFailure) -> String {
         var text = [CChar](repeating: 0, count: Int(PATH_MAX))
         let count = readlinkat(descriptor, "", &text, Int(PATH_MAX))
@@ -161,9 +168,10 @@ private final class HeldFile {
         return lstat("/proc/self", &proc) == 0 && proc.st_dev == status.st_dev
     }
 
-    /// Names the mount that it is on. The device number does not: a bind mount has that of its source.
+    /// Identifies the mount that the file is on. The device number cannot, since a bind mount shares it with its
+    /// source.
     var mount: Substring? {
-        // There may be no /proc.
+        // /proc may not be mounted.
         (try? TextFile.read("/proc/self/fdinfo/\(descriptor)"))?.split(separator: "\n").first { $0.hasPrefix("mnt_id:") }
     }
 }

@@ -1,9 +1,10 @@
 internal import AWSClient
 internal import Glibc
 
-/// An empty file beside a file that has changed, for as long as the application has not been told. The next agent finds it after a stop or a kill.
+/// An empty file next to a changed file, kept until the application has been reloaded. The next agent finds it after a
+/// stop or a kill.
 ///
-/// It is not synchronized: a power cut also restarts the application, which then reads its files.
+/// It is not synced to disk: a power failure also restarts the application, which then rereads its files.
 struct ReloadMarker {
     let location: FileLocation
 
@@ -14,7 +15,7 @@ struct ReloadMarker {
         return location.withPath(of: name) { lstat($0, &status) } == 0
     }
 
-    /// - Returns: False if it was there already.
+    /// - Returns: False if the marker already existed.
     func create() throws(ClientFailure) -> Bool {
         let code: CInt = location.withPath(of: name) { path in
             let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
@@ -28,6 +29,6 @@ struct ReloadMarker {
         return code == 0
     }
 
-    /// One that stays costs a needless reload at the next start, no more.
+    /// Ignores errors: a leftover marker only causes an unnecessary reload at the next start.
     func remove() { _ = location.withPath(of: name) { unlink($0) } }
 }

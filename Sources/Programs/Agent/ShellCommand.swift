@@ -3,31 +3,34 @@ internal import CommandLine
 internal import Glibc
 internal import Processes
 
-/// A command of the operator's, run by /bin/sh.
+/// An operator's command, run by /bin/sh.
 ///
-/// It gets the agent's environment without the agent's own key, standard error for all that it prints, and no other open file. It inherits
-/// the umask 077, so that a copy that it makes of a secret is private.
+/// It gets the agent's environment without the agent's own access key, writes all output to standard error, and
+/// inherits no other open files. It inherits the umask 077, so any copy that it makes of a secret is private.
 struct ShellCommand: Sendable {
     private static let hiddenVariables = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"]
 
     let text: String
 
     func start() throws(ClientFailure) -> Running {
-        let environment = Variables.entries { !Self.hiddenVariables.contains($0) }
+        let environment = EnvironmentVariables.entries { !Self.hiddenVariables.contains($0) }
         do throws(CommandFailure) {
-            // Standard output is for the lines that the agent prints.
+            // Standard output is reserved for the agent's own output.
             return Running(command: try RunningCommand(text, environment: environment + [nil], output: STDERR_FILENO))
         } catch { throw ClientFailure(error.description) }
     }
 
-    /// One that was started. Somebody has to wait for its end, or the system keeps its status.
+    /// A started command. It must be waited for, or it remains as a zombie process.
     struct Running: Sendable {
         fileprivate let command: RunningCommand
 
-        /// - Returns: A failure unless its status is 0; nil when the task is cancelled first. Then it goes on, and can be waited for again.
-        func end() async -> Result<Void, ClientFailure>? {
-            guard let ending = await command.end() else { return nil }
-            return ending == .exited(0) ? .success(()) : .failure(ClientFailure("the reload command \(ending)", mayPass: ending == .timeIsUp))
+        /// Waits for the command to exit.
+        ///
+        /// - Returns: A failure unless the exit status is 0; nil if the task is cancelled first, in which case the
+        ///   command keeps running and can be waited for again.
+        func waitForExit() async -> Result<Void, ClientFailure>? {
+            guard let ending = await command.waitForExit() else { return nil }
+            return ending == .exited(0) ? .success(()) : .failure(ClientFailure("the reload command \(ending)", isRetryable: ending == .timedOut))
         }
     }
 }

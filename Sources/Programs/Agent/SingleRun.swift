@@ -3,24 +3,24 @@ internal import CommandLine
 internal import Crypto
 internal import Logging
 
-/// `conclave agent --once`: writes the files, tells the application, and ends.
+/// `conclave agent --once`: writes the files, reloads the application, and exits.
 struct SingleRun {
     let configuration: AgentConfiguration
     let logger: Logger
 
-    /// Writes no file unless it has the content and the place of each.
+    /// Writes no file unless the content and the location of every file are available.
     func run() async throws(ClientFailure) {
-        let (kept, reload) = (configuration.duties.files, configuration.duties.reload)
+        let (managedFiles, reload) = (configuration.agentSettings.files, configuration.agentSettings.reload)
         var client = FailoverClient(nodes: configuration.nodes, settings: configuration.settings, credentials: nil, logger: logger)
-        let (contents, readings) = try await client.readOnce(kept.flatMap(\.references)) { readings throws(ClientFailure) in
-            try kept.map { one throws(ClientFailure) in try one.content(from: readings) }
+        let (contents, readings) = try await client.readOnce(managedFiles.flatMap(\.references)) { readings throws(ClientFailure) in
+            try managedFiles.map { managed throws(ClientFailure) in try managed.content(from: readings) }
         }
-        let locations = try kept.map { one throws(ClientFailure) in try one.file.locate() }
-        var files = FileKeeper()
-        files.adopt(kept.map(\.file), reload: reload)
-        for (one, (content, location)) in zip(kept, zip(contents, locations)) {
-            if try files.keep(content, in: one.file, at: location, reload: reload, logger: logger) { one.logWrite(from: readings, to: logger) }
+        let locations = try managedFiles.map { managed throws(ClientFailure) in try managed.file.locate() }
+        var files = FileUpdater()
+        files.adopt(managedFiles.map(\.file), reload: reload)
+        for (managed, (content, location)) in zip(managedFiles, zip(contents, locations)) {
+            if try files.update(content, in: managed.file, at: location, reload: reload, logger: logger) { managed.logWrite(from: readings, to: logger) }
         }
-        try await files.run(reload, logger: logger)
+        try await files.runPendingReload(reload, logger: logger)
     }
 }

@@ -3,15 +3,17 @@ internal import CommandLine
 internal import Crypto
 internal import Keyring
 
-/// The file that a shell reads to have AWS clients and Conclave's own commands meet a cluster on this machine. It holds the cluster's root key.
+/// A shell script that points AWS clients and Conclave's own commands at a local cluster. It contains the access key of
+/// the account's root user.
 struct ClientEnvironment {
-    /// The names of what is written anew at each start. Other lines stay: the key's, and those of the user.
-    private static let generated = [
+    /// Prefixes of the lines that are regenerated at each start. Other lines, such as the access key and the user's
+    /// additions, are kept.
+    private static let generatedLinePrefixes = [
         "# Written by ", "unset ", "export AWS_CA_BUNDLE=", "export AWS_DEFAULT_REGION=", "export AWS_REGION=", "export NODE_EXTRA_CA_CERTS=",
         "export AWS_ENDPOINT_URL=", "export CONCLAVE_ENDPOINTS=", "export CONCLAVE_DATA_DIR=",
     ]
-    /// What would lead clients to another account or address.
-    private static let redirections = [
+    /// Variables that would point clients at another account or endpoint.
+    private static let variablesToUnset = [
         "AWS_SESSION_TOKEN", "AWS_PROFILE", "AWS_ENDPOINT_URL_SECRETS_MANAGER", "AWS_ENDPOINT_URL_IAM", "AWS_ENDPOINT_URL_STS",
         "AWS_ENDPOINT_URL_LAMBDA", "AWS_ENDPOINT_URL_KMS", "AWS_ENDPOINT_URL_SSM", "AWS_ENDPOINT_URL_CLOUDTRAIL", "AWS_ENDPOINT_URL_SIGNIN",
         "AWS_DEFAULT_PROFILE", "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS",
@@ -21,13 +23,13 @@ struct ClientEnvironment {
 
     var exists: Bool { PrivateFile.exists(file) }
 
-    /// Begins the file with the key; ``update(region:authoritiesFile:endpoints:dataDirectory:)`` adds the rest.
+    /// Creates the file with the access key; ``update(region:authoritiesFile:endpoints:dataDirectory:)`` adds the rest.
     func create(_ credentials: AccessCredentials) throws {
         let lines = SecretBytes("export AWS_ACCESS_KEY_ID=\(credentials.accessKeyID)\nexport AWS_SECRET_ACCESS_KEY=", credentials.secret, "\n")
         try PrivateFile.write(lines.bytes, to: file)
     }
 
-    /// Nil if somebody has taken it out.
+    /// Returns the root user's access key; nil if it has been removed from the file.
     func rootKey() throws -> AccessCredentials? {
         try PrivateFile.read(file).withUnsafeBytes { text in
             func value(_ name: String) -> UnsafeRawBufferPointer? {
@@ -40,18 +42,18 @@ struct ClientEnvironment {
         }
     }
 
-    /// Some clients want more than the others: the SDKs for JavaScript and Rust read AWS_REGION alone, and Node.js trusts the authority of
-    /// NODE_EXTRA_CA_CERTS.
+    /// Rewrites the generated lines. Some are for particular clients: the JavaScript and Rust SDKs read only
+    /// AWS_REGION, and Node.js takes its CA from NODE_EXTRA_CA_CERTS.
     ///
-    /// - Parameter dataDirectory: Of the node that commands of an operator ask.
+    /// - Parameter dataDirectory: The data directory of the node that operator commands connect to.
     func update(region: String, authoritiesFile: String, endpoints: [String], dataDirectory: String) throws {
-        let authorities = authoritiesFile.forShell
+        let authorities = authoritiesFile.shellQuoted
         let head = """
             # Written by Conclave: source this, then use any AWS client.
-            unset \(Self.redirections.joined(separator: " "))
+            unset \(Self.variablesToUnset.joined(separator: " "))
             export AWS_ENDPOINT_URL=\(endpoints[0])
             export CONCLAVE_ENDPOINTS=\(endpoints.joined(separator: ","))
-            export CONCLAVE_DATA_DIR=\(dataDirectory.forShell)
+            export CONCLAVE_DATA_DIR=\(dataDirectory.shellQuoted)
             export AWS_CA_BUNDLE=\(authorities)
             export NODE_EXTRA_CA_CERTS=\(authorities)
             export AWS_REGION=\(region)
@@ -63,7 +65,7 @@ struct ClientEnvironment {
 
     private func keptLines() throws -> SecretBytes {
         try PrivateFile.read(file).withUnsafeBytes { text in
-            let lines = text.split(separator: UInt8(ascii: "\n")).filter { line in !Self.generated.contains { line.starts(with: $0.utf8) } }
+            let lines = text.split(separator: UInt8(ascii: "\n")).filter { line in !Self.generatedLinePrefixes.contains { line.starts(with: $0.utf8) } }
             return SecretBytes(count: lines.reduce(0) { $0 + $1.count + 1 }) { kept in
                 var end = 0
                 for line in lines {

@@ -7,13 +7,13 @@ internal import Operator
 internal import Processes
 internal import Runner
 
-/// `conclave dev`: a cluster on this machine, to try Conclave and to develop against it.
+/// `conclave dev`: runs a local cluster, for trying Conclave and developing against it.
 package struct DevCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "dev", abstract: "Run a cluster on this machine, to try Conclave or to develop against it.",
         discussion: """
             Makes keys, certificates and a first secret, and prints what to type in another terminal to reach them with an AWS client. Ctrl-C ends the \
-            cluster. A cluster in a temporary directory is removed then. One in a directory of yours goes on at the next start, with the same keys and \
+            cluster. A cluster in a temporary directory is removed then. One in a directory of yours resumes at the next start, with the same keys and \
             data.
 
             Example:
@@ -33,7 +33,7 @@ package struct DevCommand: AsyncParsableCommand {
     @Option(help: "The account of a new cluster, 12 digits. Chosen at random if not given.")
     var account: String?
 
-    @Option(help: "Access key id of the account's root; put its secret into \(Variables.secretAccessKey). Chosen at random if not given.")
+    @Option(help: "Access key id of the account's root; put its secret into \(EnvironmentVariables.secretAccessKey). Chosen at random if not given.")
     var accessKeyID: String?
 
     @Flag(help: "Do not start a function runner. Secrets rotate only while a runner runs.")
@@ -41,52 +41,52 @@ package struct DevCommand: AsyncParsableCommand {
 
     @OptionGroup(title: "Functions") var functions: RunnerHostOptions
 
-    /// For ./Cluster/up: the nodes run on when they serve.
+    /// Used by ./Cluster/up: exits once the nodes serve, and leaves them running.
     @Flag(help: .hidden)
     var background = false
 
-    /// For ./Cluster/start, with `--background`: of a cluster that is there, this node alone.
+    /// Used by ./Cluster/start, with `--background`: starts only this node of an existing cluster.
     @Option(help: .hidden)
     var onlyNode: Int?
 
     package init() {}
 
     package func run() async throws {
-        try Reader.checkNewRegion(region)
+        try SettingParser.checkNewRegion(region)
         if let nodes, !(1...Self.nodesMax).contains(nodes) {
             throw CommandFailure(description: "a cluster on one machine has 1 to \(Self.nodesMax) nodes, not \(nodes)")
         }
         _ = try functions.read()
-        // A closed terminal ends it as Ctrl-C does.
+        // Closing the terminal stops the cluster, like Ctrl-C.
         let events = ProcessEvents(hangup: .stop)
-        let home = try DevDirectory(directory, mayHoldMore: background)
+        let home = try DevDirectory(directory, allowsOtherFiles: background)
         defer { home.removeIfTemporary() }
-        var cluster = LocalCluster(region: region, in: home.path, isTied: !background, events: events)
+        var cluster = LocalCluster(region: region, in: home.path, exitsWithParent: !background, events: events)
         if background {
             do { return try await startInBackground(&cluster) } catch is CancellationError { throw ExitCode.failure }
         }
-        try cluster.take()
+        try cluster.lockFolder()
         var problem: (any Error)?
         do { try await serve(&cluster, home) } catch { problem = error }
         await cluster.stop()
-        // That somebody asks for the end while the nodes start is none.
+        // A stop request while the nodes are starting is not an error.
         if let problem, !(problem is CancellationError) { throw problem }
     }
 
     private func serve(_ cluster: inout LocalCluster, _ home: DevDirectory) async throws {
         try await start(&cluster) { cluster, key in
-            try await FirstSecret.store(at: try cluster.endpoints()[0], authoritiesFile: cluster.authoritiesFile, as: key, region: region)
+            try await SampleSecret.store(at: try cluster.endpoints()[0], authoritiesFile: cluster.authoritiesFile, as: key, region: region)
         }
         guard FileHandles.write(try introduction(to: cluster, home)) else {
             throw CommandFailure(description: "nobody can learn how to reach the cluster: standard output is closed or full")
         }
-        try await cluster.watch()
+        try await cluster.supervise()
     }
 
-    /// The nodes run on, and those of a start that fails are there for the next one.
+    /// Leaves the nodes running. If the start fails, its nodes remain for the next attempt.
     private func startInBackground(_ cluster: inout LocalCluster) async throws {
         if let onlyNode { return try await start(onlyNode, of: &cluster) }
-        try cluster.take()
+        try cluster.lockFolder()
         try await start(&cluster) { _, _ in }
     }
 
@@ -107,7 +107,8 @@ package struct DevCommand: AsyncParsableCommand {
         FileHandles.print("\(name) serves at \(try cluster.endpoints()[number - 1].url) after \((tenths).rounded() / 10) s\n")
     }
 
-    /// Debian's AWS CLI ignores AWS_ENDPOINT_URL, and would take a secret to AWS. So the commands name the endpoint.
+    /// Returns the getting-started text. Its commands pass `--endpoint-url`, because Debian's AWS CLI ignores
+    /// AWS_ENDPOINT_URL and would send the secret to AWS.
     private func introduction(to cluster: LocalCluster, _ home: DevDirectory) throws -> String {
         let endpoints = try cluster.endpoints().map(\.url)
         let aws = "  aws --endpoint-url \(endpoints[0]) secretsmanager"
@@ -115,8 +116,8 @@ package struct DevCommand: AsyncParsableCommand {
             Conclave serves the region \(region) at \(endpoints.joined(separator: ", ")).
             In another terminal, type:
 
-              source \(cluster.environment.file.forShell)
-            \(aws) get-secret-value --secret-id \(FirstSecret.name)
+              source \(cluster.environment.file.shellQuoted)
+            \(aws) get-secret-value --secret-id \(SampleSecret.name)
             \(aws) create-secret --name my/first --secret-string "something to hide"
 
             boto3 and other AWS clients take the same variables.

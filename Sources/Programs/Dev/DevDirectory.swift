@@ -4,36 +4,36 @@ internal import FoundationEssentials
 internal import Glibc
 internal import Operator
 
-/// Where `conclave dev` keeps what it makes.
+/// The directory in which `conclave dev` keeps its clusters.
 struct DevDirectory {
     let path: String
     let isTemporary: Bool
 
     /// - Parameters:
-    ///   - given: The user's choice, made if it is not there; nil for a temporary directory.
-    ///   - mayHoldMore: Whether other things may lie there, too.
-    init(_ given: String?, mayHoldMore: Bool) throws {
+    ///   - given: The directory that the user chose, created if missing; nil for a temporary directory.
+    ///   - mayHoldMore: Whether the directory may also contain unrelated files.
+    init(_ given: String?, allowsOtherFiles: Bool) throws {
         isTemporary = given == nil
-        let made: String
+        let directoryPath: String
         if let given {
-            made = try Given(text: given, origin: "--directory").read(Reader.path)
-            try DurableFile.makeDirectory(made)
+            directoryPath = try RawSetting(text: given, origin: "--directory").parse(SettingParser.path)
+            try DurableFile.makeDirectory(directoryPath)
         } else {
-            made = try Self.makeTemporary()
+            directoryPath = try Self.makeTemporary()
         }
-        // Another terminal stands elsewhere.
-        guard let resolved = realpath(made, nil) else { throw FileFailure(operation: .open, path: made, errno: errno) }
+        // Make the path absolute, since the user's other terminal has a different working directory.
+        guard let resolved = realpath(directoryPath, nil) else { throw FileFailure(operation: .open, path: directoryPath, errno: errno) }
         path = String(cString: resolved)
         free(resolved)
-        let names = DataDirectory(path: path).names(besides: "")
+        let names = DataDirectory(path: path).entryNames(besides: "")
         let isOurs = names.isEmpty || names.contains { access("\(path)/\($0)/node-1", F_OK) == 0 }
-        guard mayHoldMore || isOurs else {
+        guard allowsOtherFiles || isOurs else {
             throw CommandFailure(description: "'\(path)' holds other things; choose an empty directory, or a new one")
         }
     }
 
     private static func makeTemporary() throws(CommandFailure) -> String {
-        var template = Array("\(Variables.text("TMPDIR") ?? "/tmp")/conclave-XXXXXX".utf8CString)
+        var template = Array("\(EnvironmentVariables.text("TMPDIR") ?? "/tmp")/conclave-XXXXXX".utf8CString)
         guard mkdtemp(&template) != nil else {
             throw CommandFailure(description: "cannot make a temporary directory: \(String(cString: strerror(errno))); name one with --directory")
         }

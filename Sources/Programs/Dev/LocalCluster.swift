@@ -8,31 +8,33 @@ internal import JSON
 internal import Operator
 internal import Processes
 
-/// A cluster whose nodes all run on this machine, each a process of its own: for `conclave dev` and for the scripts in Cluster/.
+/// A cluster whose nodes all run on this machine, each in its own process. Used by `conclave dev` and by the scripts in
+/// Cluster/.
 ///
-/// It has a folder named after its region, with a file `env` for clients, the authority's certificate, and a folder for each node and the runner.
+/// Its folder is named after its region, and contains an `env` file for clients, the CA certificate, and one folder for
+/// each node and for the runner.
 struct LocalCluster {
-    private static let patience = Swift.Duration.seconds(60)
-    /// Nodes finish the requests that they have.
-    private static let stopPatience = Swift.Duration.seconds(40)
-    private static let pause = Swift.Duration.milliseconds(50)
+    private static let startTimeout = Swift.Duration.seconds(60)
+    /// Long enough for nodes to finish their in-flight requests.
+    private static let stopTimeout = Swift.Duration.seconds(40)
+    private static let pollInterval = Swift.Duration.milliseconds(50)
 
     let region: String
     let folder: String
-    /// Whether the nodes end with this process.
-    let isTied: Bool
+    /// Whether the nodes exit when this process does.
+    let exitsWithParent: Bool
     let events: ProcessEvents
     private(set) var nodes: [LocalNode]
     private var runner: LocalRunner
 
-    /// - Parameter directory: May hold clusters of other regions.
-    init(region: String, in directory: String, isTied: Bool, events: ProcessEvents) {
+    /// - Parameter directory: The parent directory, which may also contain clusters of other regions.
+    init(region: String, in directory: String, exitsWithParent: Bool, events: ProcessEvents) {
         self.region = region
         folder = "\(directory)/\(region)"
-        self.isTied = isTied
+        self.exitsWithParent = exitsWithParent
         self.events = events
         nodes = Self.nodes(in: folder)
-        runner = LocalRunner(in: folder, isTied: isTied)
+        runner = LocalRunner(in: folder, exitsWithParent: exitsWithParent)
     }
 
     private static func nodes(in folder: String) -> [LocalNode] {
@@ -46,79 +48,80 @@ struct LocalCluster {
 
     func endpoints() throws(CommandFailure) -> [APIEndpoint] {
         var endpoints: [APIEndpoint] = []
-        for node in nodes { endpoints.append(try Given(text: "https://" + node.address(.api), origin: node.folder).read(APIEndpoint.read)) }
+        for node in nodes { endpoints.append(try RawSetting(text: "https://" + node.address(.api), origin: node.folder).parse(APIEndpoint.parse)) }
         return endpoints
     }
 
     // MARK: Start
 
-    /// Takes the folder for this process; it is made if it is not there.
-    func take() throws {
+    /// Locks the cluster's folder for this process, creating the folder if needed.
+    func lockFolder() throws {
         try DurableFile.makeDirectory(folder)
         try DataDirectory(path: folder).takeLock(of: "the cluster")
-        guard isTied else { return }
+        guard exitsWithParent else { return }
         for node in nodes {
             guard let process = node.process else { continue }
             throw CommandFailure(description: "node \(node.number) of '\(folder)' runs already; stop it first: kill \(process)")
         }
     }
 
-    /// Starts all nodes, lets new ones join until there are `count`, and waits until all are well.
+    /// Starts all nodes, adds new ones until there are `count`, and waits until the cluster is healthy.
     ///
-    /// - Parameter whenNew: Called with the root's access key as soon as a new cluster serves.
+    /// - Parameter whenNew: Called with the root user's access key as soon as a newly created cluster serves.
     mutating func start(
         count: Int, account: String?, accessKeyID: String?, whenNew: (LocalCluster, AccessCredentials) async throws -> Void
     ) async throws {
-        let made = try makeIfNew(account: account, accessKeyID: accessKeyID)
+        let created = try makeIfNew(account: account, accessKeyID: accessKeyID)
         try startMembers()
-        // A node whose data is gone is missed until another one has joined in its place.
+        // A node whose data is gone leaves the cluster degraded until a replacement has joined, so accept that here.
         try await waitUntilHealthy(orElse: { $0.health == .degraded && $0.nodes.contains { $0.leader != nil } })
-        if let made {
-            // Whoever starts this cluster is its operator, and shall see its findings in the console too.
-            _ = try AdminClient(directory: nodes[0].directory).ask(ClusterAccountRequest.set(made.account))
-            try await whenNew(self, made.key)
+        if let created {
+            // The user who starts this cluster is its operator, and should see its findings in the console too.
+            _ = try AdminClient(directory: nodes[0].directory).sendRequest(ClusterAccountRequest.set(created.account))
+            try await whenNew(self, created.key)
         }
-        for number in 1...max(count, nodes.count) where number > nodes.count || !nodes[number - 1].directory.holdsNode {
+        for number in 1...max(count, nodes.count) where number > nodes.count || !nodes[number - 1].directory.hasNode {
             try await join(number)
         }
-        try await waitUntilHealthy(orElse: { hasOnlyLost($0) || hasOnlyMute($0) })
-        // The authority may have been rotated.
+        try await waitUntilHealthy(orElse: { hasOnlyLostNodes($0) || hasOnlyAuditFailures($0) })
+        // Copy the CA certificate again, since the CA may have been rotated.
         try TextFile.write(try TextFile.read(nodes[0].directory.authorityCertificateFile), to: authoritiesFile)
         try environment.update(
             region: region, authoritiesFile: authoritiesFile, endpoints: try endpoints().map(\.url), dataDirectory: nodes[0].directory.path)
     }
 
-    /// Whether the cluster stands, and a trail cannot be written. What that means for calls is for the node's own setting to say.
-    private func hasOnlyMute(_ status: ClusterStatus) -> Bool {
-        let mute = status.nodes.filter { $0.audit == "failing" }
-        guard !mute.isEmpty, status.nodes.allSatisfy({ $0.voter && $0.leader != nil }) else { return false }
-        for node in mute { FileHandles.say("node \(node.id) cannot write its audit trail; its log in '\(folder)' says why") }
+    /// Whether the cluster is up and some nodes cannot write their audit trail; prints a warning for each. Each node's
+    /// own setting decides how that affects calls.
+    private func hasOnlyAuditFailures(_ status: ClusterStatus) -> Bool {
+        let failing = status.nodes.filter { $0.audit == "failing" }
+        guard !failing.isEmpty, status.nodes.allSatisfy({ $0.voter && $0.leader != nil }) else { return false }
+        for node in failing { FileHandles.printToStandardError("node \(node.id) cannot write its audit trail; its log in '\(folder)' says why") }
         return true
     }
 
-    /// Whether nothing ails the cluster but members whose data is gone from here.
-    private func hasOnlyLost(_ status: ClusterStatus) -> Bool {
+    /// Whether the cluster's only problem is members whose local data is gone; prints a hint for each.
+    private func hasOnlyLostNodes(_ status: ClusterStatus) -> Bool {
         let lost = status.nodes.filter { $0.role == "unreachable" }
         guard !lost.isEmpty, status.nodes.count - lost.count == nodes.count, status.nodes.allSatisfy({ $0.voter || $0.role == "unreachable" }) else {
             return false
         }
         for node in lost {
-            FileHandles.say(
-                "node \(node.id) is lost; to forget it: conclave cluster remove --node \(node.id) --data-dir \(nodes[0].directory.path.forShell)"
+            FileHandles.printToStandardError(
+                "node \(node.id) is lost; to forget it: conclave cluster remove --node \(node.id) --data-dir \(nodes[0].directory.path.shellQuoted)"
             )
         }
         return true
     }
 
     private mutating func makeIfNew(account: String?, accessKeyID: String?) throws -> (account: String, key: AccessCredentials)? {
-        guard !environment.exists, !nodes.contains(where: \.directory.holdsNode) else {
+        guard !environment.exists, !nodes.contains(where: \.directory.hasNode) else {
             guard environment.exists else {
                 throw CommandFailure(
                     description:
                         "'\(folder)' holds a cluster, but the file 'env' with its root key is gone; put it back, or remove '\(folder)' to start over")
             }
-            // A new one would take the place of a cluster whose other nodes may live.
-            guard let first = nodes.first, first.directory.holdsNode else {
+            // Do not initialize again: the new cluster would replace one whose other nodes may still be alive.
+            guard let first = nodes.first, first.directory.hasNode else {
                 throw CommandFailure(
                     description: "the data of node 1 is gone from '\(folder)', and the other nodes, which may hold secrets, are found through it; "
                         + "put it back, or remove '\(folder)' to start over")
@@ -126,18 +129,18 @@ struct LocalCluster {
             return nil
         }
         if nodes.isEmpty { try addNode() }
-        // Nobody has ever had a key for what is there: the making was cut short.
+        // Any data here is from an interrupted initialization, and nobody ever received a key for it.
         if !nodes[0].hasRun { try? FileManager.default.removeItem(atPath: nodes[0].directory.path) }
         var ports = knownPorts
         try nodes[0].chooseAddresses(&ports)
-        let made = try NewCluster.make(
-            nodes[0], region: region, account: account, accessKeyID: accessKeyID, variables: LocalNode.variables(isTied: isTied))
-        // The first node may be removed one day.
+        let created = try LocalClusterInitializer.make(
+            nodes[0], region: region, account: account, accessKeyID: accessKeyID, variables: LocalNode.variables(exitsWithParent: exitsWithParent))
+        // Keep a copy of the CA certificate, since the first node may be removed later.
         try TextFile.write(try TextFile.read(nodes[0].directory.authorityCertificateFile), to: authoritiesFile)
-        try TextFile.write("", to: switchMark)
-        try environment.create(made.key)
+        try TextFile.write("", to: auditSwitchMarker)
+        try environment.create(created.key)
         report("made keys, certificates and the first access key")
-        return made
+        return created
     }
 
     private mutating func addNode() throws {
@@ -146,7 +149,7 @@ struct LocalCluster {
         nodes.append(node)
     }
 
-    /// Those of all regions, whose nodes may be down now.
+    /// The ports of the nodes of all regions, including nodes that are currently down.
     private var knownPorts: LocalPorts { LocalPorts(taken: Set(regionFolders.flatMap { Self.nodes(in: $0).flatMap(\.ports) })) }
 
     private var regionFolders: [String] {
@@ -154,8 +157,9 @@ struct LocalCluster {
     }
 
     private mutating func startMembers() throws {
-        // Those that move find the others where they were. If all moved at once, nobody would find anybody, now or later.
-        let members = nodes.filter(\.directory.holdsNode)
+        // Nodes that change ports find the others at their old addresses. If all changed at once, they could never find
+        // each other again.
+        let members = nodes.filter(\.directory.hasNode)
         guard members.count == 1 || members.contains(where: { $0.process != nil || $0.keepsPeerAddress }) else {
             throw CommandFailure(
                 description: "other programs have taken the ports by which the nodes of '\(folder)' find each other "
@@ -164,7 +168,7 @@ struct LocalCluster {
         }
         var ports = knownPorts
         var count = 0
-        for index in nodes.indices where nodes[index].directory.holdsNode && nodes[index].process == nil {
+        for index in nodes.indices where nodes[index].directory.hasNode && nodes[index].process == nil {
             try nodes[index].chooseAddresses(&ports)
             try launch(index)
             count += 1
@@ -172,11 +176,11 @@ struct LocalCluster {
         if count > 0 { report("started \(count) of them") }
     }
 
-    /// A new member, or one whose joining was cut short.
+    /// Adds a new member, or completes an interrupted join.
     private mutating func join(_ number: Int) async throws {
         if number > nodes.count { try addNode() }
         let index = number - 1
-        let answer = try AdminClient(directory: nodes[0].directory).ask(ClusterRequest.createToken(validSeconds: 3_600))
+        let answer = try AdminClient(directory: nodes[0].directory).sendRequest(ClusterRequest.createToken(validSeconds: 3_600))
         guard case .secret(let token)? = try JSONReader.read(answer.bytes, secretMembers: ["token"])["token"] else {
             throw CommandFailure(description: "node 1 runs another version; stop it first")
         }
@@ -184,16 +188,16 @@ struct LocalCluster {
         var ports = knownPorts
         try nodes[index].chooseAddresses(&ports)
         var peers: [String] = []
-        for member in nodes where member.directory.holdsNode { peers.append(try member.address(.peers)) }
-        try launch(index, LocalNode.Invitation(peers: peers.joined(separator: ","), token: token))
+        for member in nodes where member.directory.hasNode { peers.append(try member.address(.peers)) }
+        try launch(index, LocalNode.JoinInfo(peers: peers.joined(separator: ","), token: token))
         let node = nodes[index]
         try await wait(for: [node]) { node.hasServed }
         report("node \(number) joined")
     }
 
-    /// Starts one node at its old addresses. Without a majority it cannot serve yet.
+    /// Starts one node at its previous addresses. It cannot serve until a majority of the nodes is running.
     ///
-    /// - Returns: Whether it serves.
+    /// - Returns: Whether the node serves.
     mutating func start(only number: Int) async throws -> Bool {
         try launch(number - 1)
         let node = nodes[number - 1]
@@ -205,44 +209,46 @@ struct LocalCluster {
         return hasMajority
     }
 
-    /// Has one runner of functions run. A cluster is of use without it, so a failure is only told.
+    /// Ensures that one function runner is running. The cluster is usable without it, so a failure is only reported.
     ///
-    /// - Parameter options: Nil for no runner.
+    /// - Parameter options: The runner's options; nil stops the runner.
     mutating func setRunner(options: [String]?) async {
         guard let options else { return await runner.stop() }
         do {
             let endpoints = try endpoints()
             try DurableFile.makeDirectory(runner.folder)
             let user = RunnerUser(endpoint: endpoints[0], authoritiesFile: authoritiesFile, region: region)
-            let others = regionFolders.map { LocalRunner(in: $0, isTied: false).credentialsFile }
+            let others = regionFolders.map { LocalRunner(in: $0, exitsWithParent: false).credentialsFile }
             try await user.provideKey(in: runner.credentialsFile, others: others, root: try environment.rootKey())
-            let place = ["--endpoint-url", endpoints.map(\.url).joined(separator: ","), "--region", region, "--ca-bundle", authoritiesFile]
-            try await runner.run(with: place + options)
-        } catch { FileHandles.say("no runner of functions was started, so no secret rotates: \(error)") }
+            let connectionOptions = ["--endpoint-url", endpoints.map(\.url).joined(separator: ","), "--region", region, "--ca-bundle", authoritiesFile]
+            try await runner.run(with: connectionOptions + options)
+        } catch { FileHandles.printToStandardError("no runner of functions was started, so no secret rotates: \(error)") }
     }
 
-    /// Marks a cluster whose nodes need no setting to keep their audit trail.
-    private var switchMark: String { folder + "/follows-audit-switch" }
+    /// A marker file for clusters whose auditing follows the cluster's audit switch, so that their nodes need no
+    /// `audit` setting.
+    private var auditSwitchMarker: String { folder + "/follows-audit-switch" }
 
-    /// Starts the process of a node. A cluster that got its audit trail from the variable, before there was a switch, goes on with it unless it is
-    /// told not to: a shell that has lost the variable must not bring a node back that answers without a record.
-    private mutating func launch(_ index: Int, _ invitation: LocalNode.Invitation? = nil) throws {
+    /// Starts a node's process. A cluster that enabled auditing through the environment variable, before the audit
+    /// switch existed, keeps auditing unless configured otherwise: a shell without the variable must not restart a node
+    /// that serves unaudited.
+    private mutating func launch(_ index: Int, _ joinInfo: LocalNode.JoinInfo? = nil) throws {
         let hasTrail = nodes.contains { access($0.directory.auditDirectory, F_OK) == 0 }
-        let told = ["audit"] + (isTied ? [] : ["config"])
-        let isUntold = told.allSatisfy { Variables.text(Variables.name(of: $0)) == nil }
-        if isUntold, !hasTrail { try TextFile.write("", to: switchMark) }
-        let goesOn = isUntold && access(switchMark, F_OK) != 0
-        try nodes[index].start(invitation, isTied: isTied, settings: goesOn ? ["--audit", "true"] : [])
+        let auditSettings = ["audit"] + (exitsWithParent ? [] : ["config"])
+        let isAuditUnset = auditSettings.allSatisfy { EnvironmentVariables.text(EnvironmentVariables.name(of: $0)) == nil }
+        if isAuditUnset, !hasTrail { try TextFile.write("", to: auditSwitchMarker) }
+        let keepsLegacyAudit = isAuditUnset && access(auditSwitchMarker, F_OK) != 0
+        try nodes[index].start(joinInfo, exitsWithParent: exitsWithParent, settings: keepsLegacyAudit ? ["--audit", "true"] : [])
     }
 
     // MARK: Waiting
 
-    /// Every node serves and votes, and none is behind.
+    /// Waits until every node serves, votes and is caught up.
     ///
-    /// - Parameter isEnough: Whether less than that will do.
+    /// - Parameter isEnough: Whether a status short of healthy is acceptable.
     private func waitUntilHealthy(orElse isEnough: (ClusterStatus) -> Bool) async throws {
         let first = AdminClient(directory: nodes[0].directory)
-        let members = nodes.filter(\.directory.holdsNode)
+        let members = nodes.filter(\.directory.hasNode)
         try await wait(for: members) {
             guard members.allSatisfy(\.hasServed), let status = try? first.status().status else { return false }
             guard let full = status.nodes.first(where: { $0.diskLow == true }) else { return status.health == .healthy || isEnough(status) }
@@ -254,58 +260,59 @@ struct LocalCluster {
     }
 
     private func wait(for nodes: [LocalNode], until isReached: () throws -> Bool) async throws {
-        let deadline = ContinuousClock.now + Self.patience
+        let deadline = ContinuousClock.now + Self.startTimeout
         while try !isReached() {
             if events.isStopping { throw CancellationError() }
-            for node in nodes where node.process == nil { throw CommandFailure(description: node.obituary) }
+            for node in nodes where node.process == nil { throw CommandFailure(description: node.startupFailureMessage) }
             guard ContinuousClock.now < deadline else {
                 throw CommandFailure(
                     description:
                         "the cluster does not serve after a minute; see: conclave cluster status --data-dir '\(self.nodes[0].directory.path)'")
             }
-            try await Task.sleep(for: Self.pause)
+            try await Task.sleep(for: Self.pollInterval)
         }
     }
 
-    /// What a script shows of the start.
-    private func report(_ news: String) { if !isTied { FileHandles.print(news + "\n") } }
+    /// Prints startup progress, but only when run from a script.
+    private func report(_ message: String) { if !exitsWithParent { FileHandles.print(message + "\n") } }
 
-    // MARK: Life and end
+    // MARK: Supervision and shutdown
 
-    /// Starts nodes again that crash, until a signal asks for the end or no node is left. Who stops a node has his reasons: it stays so.
-    mutating func watch() async throws {
+    /// Restarts crashed nodes until a stop signal arrives or no node is left. A node that was stopped deliberately
+    /// stays stopped.
+    mutating func supervise() async throws {
         while !events.isStopping {
             for index in nodes.indices {
-                guard let ending = nodes[index].takeEnding() else { continue }
+                guard let outcome = nodes[index].takeExitOutcome() else { continue }
                 let name = "node \(nodes[index].number)"
-                switch ending {
-                case .stopped: FileHandles.say("\(name) was stopped, and stays so until the next start")
+                switch outcome {
+                case .stopped: FileHandles.printToStandardError("\(name) was stopped, and stays so until the next start")
                 case .failed(let how) where nodes[index].hasServed:
-                    FileHandles.say("\(name) was ended \(how), and is started again")
+                    FileHandles.printToStandardError("\(name) was ended \(how), and is started again")
                     try launch(index)
-                case .failed: FileHandles.say(nodes[index].obituary)
+                case .failed: FileHandles.printToStandardError(nodes[index].startupFailureMessage)
                 }
             }
-            runner.watch()
+            runner.restartIfCrashed()
             guard nodes.contains(where: { $0.process != nil }) else { throw CommandFailure(description: "no node is left") }
-            try await Task.sleep(for: Self.pause)
+            try await Task.sleep(for: Self.pollInterval)
         }
     }
 
-    /// The runner first: it reports to the nodes.
+    /// Stops the runner first, since it reports to the nodes.
     mutating func stop() async {
         await runner.stop()
         await Self.stop(nodes)
     }
 
-    /// Returns when none of them runs.
+    /// Stops the nodes, and returns once all have exited.
     private static func stop(_ nodes: [LocalNode]) async {
         for process in nodes.compactMap(\.process) { kill(process, SIGTERM) }
-        let deadline = ContinuousClock.now + stopPatience
+        let deadline = ContinuousClock.now + stopTimeout
         while case let running = nodes.compactMap(\.process), !running.isEmpty {
             if ContinuousClock.now >= deadline { for process in running { kill(process, SIGKILL) } }
-            try? await Task.sleep(for: pause)
+            try? await Task.sleep(for: pollInterval)
         }
-        for node in nodes { _ = node.takeEnding() }
+        for node in nodes { _ = node.takeExitOutcome() }
     }
 }

@@ -5,45 +5,47 @@ internal import Glibc
 internal import Operator
 internal import Processes
 
-/// One node of a cluster on this machine: a folder with its data, its addresses, its log and the id of its process.
+/// One node of a local cluster: a folder with its data, addresses, log and pid file.
 struct LocalNode: Sendable {
-    /// Where it listens. The name is that of the option of `conclave serve`, and of the file that keeps the address.
+    /// The node's listeners. The raw value names both the option of `conclave serve` and the file that stores the
+    /// address.
     enum Listener: String, CaseIterable {
         case api = "listen"
         case peers = "peer-listen"
         case ops = "ops-listen"
 
-        /// Nodes of several clusters find each other again when all come back at once, so their ports for each other seldom meet.
+        /// The port at which the search for a free one starts. Peer ports are random so that clusters rarely collide on
+        /// them, and their nodes find each other again when all restart at once.
         var firstPort: Int { self == .peers ? .random(in: 20_000..<32_000) : 7_443 }
     }
 
-    /// How a node needs to be asked to join.
-    struct Invitation {
-        /// Of members, separated by commas.
+    /// The information that a node needs to join the cluster.
+    struct JoinInfo {
+        /// The peer addresses of existing members, separated by commas.
         let peers: String
         let token: SecretBytes
     }
 
-    /// Settings that would not lead a node to the files and addresses of another one.
-    private static let harmless = Set(
+    /// The variables that are safe to inherit, because they cannot point a node at another node's files or addresses.
+    private static let safeVariables = Set(
         [
             "audit", "connections-max", "event-loops", "log-level", "requests-per-second-max", "reserve-free-bytes", "shutdown-grace-seconds",
             "tls-names", "watchers-max",
-        ].map(Variables.name))
+        ].map(EnvironmentVariables.name))
 
-    /// What a node takes from the environment. `conclave dev` may find there what is for another node of this machine; who runs the scripts in
-    /// Cluster/ means their nodes.
-    static func variables(isTied: Bool) -> Set<String> {
-        isTied ? harmless : Set(Variables.names).subtracting([Variables.secretAccessKey, Variables.joinToken])
+    /// Returns the environment variables that a node inherits. Under `conclave dev` the environment may be meant for
+    /// another node on this machine, so only safe ones pass; under the scripts in Cluster/ it is meant for these nodes.
+    static func variables(exitsWithParent: Bool) -> Set<String> {
+        exitsWithParent ? safeVariables : Set(EnvironmentVariables.names).subtracting([EnvironmentVariables.secretAccessKey, EnvironmentVariables.joinToken])
     }
 
     let number: Int
     let folder: String
-    /// How long the log was when the node was last started.
+    /// The size of the log when the node was last started.
     private var logStart: off_t = 0
-    /// Its process, if this process has started it.
+    /// The node's process ID, if this process started it.
     private var child: pid_t?
-    private var tie: ProcessTie?
+    private var tie: ParentDeathPipe?
 
     /// - Parameter cluster: The cluster's folder.
     init(number: Int, in cluster: String) {
@@ -59,12 +61,12 @@ struct LocalNode: Sendable {
 
     func address(_ listener: Listener) throws(CommandFailure) -> String { try TextFile.read("\(folder)/\(listener.rawValue)").trimmed }
 
-    /// The ports that it will have again, if it can.
+    /// The node's saved ports, which it reuses if they are free.
     var ports: [Int] { Listener.allCases.compactMap(port) }
 
     private func port(_ listener: Listener) -> Int? { (try? address(listener))?.split(separator: ":").last.flatMap { Int($0) } }
 
-    /// Gives it addresses: those that it had, as far as nobody else has taken them.
+    /// Assigns the node's addresses, keeping the previous ones unless something else has taken them.
     func chooseAddresses(_ ports: inout LocalPorts) throws(CommandFailure) {
         for listener in Listener.allCases {
             if let port = port(listener), LocalPorts.reserve(port) { continue }
@@ -72,71 +74,74 @@ struct LocalNode: Sendable {
         }
     }
 
-    /// Whether the others can find it where it was.
+    /// Whether the node's previous peer port is still available, so that the other nodes can find it.
     var keepsPeerAddress: Bool { port(.peers).map(LocalPorts.reserve) ?? false }
 
-    // MARK: Its process
+    // MARK: Process
 
-    /// Its process, if it runs.
+    /// The node's process ID, if it is running.
     var process: pid_t? {
-        guard let child else { return strangerProcess }
-        // Its status is left for `takeEnding`.
+        guard let child else { return externalProcess }
+        // WNOWAIT leaves the exit status for `takeExitOutcome`.
         var ending = siginfo_t()
         let isThere = waitid(P_PID, id_t(child), &ending, WEXITED | WNOHANG | WNOWAIT) == 0
         return isThere && ending.si_signo == 0 ? child : nil
     }
 
-    /// The same when another process has started it. The id that the file holds may have become another program's, so the command line counts, which
-    /// names the data, perhaps by the name that a folder above had before. A process that has just been started has none yet.
-    private var strangerProcess: pid_t? {
+    /// The node's process ID if another process started it. The ID in the pid file may have been reused, so the command
+    /// line must name the data directory, possibly under a parent folder's former name. A process that has only just
+    /// started has no command line yet.
+    private var externalProcess: pid_t? {
         guard let process = (try? TextFile.read(processFile)).flatMap({ pid_t($0.trimmed) }),
             let command = FileManager.default.contents(atPath: "/proc/\(process)/cmdline")
         else { return nil }
         let words = String(decoding: command, as: UTF8.self).split(separator: "\0").map { String($0) }
-        let place = "/" + directory.path.split(separator: "/").suffix(3).joined(separator: "/")
-        return words.contains { $0.hasSuffix(place) || DataDirectory.isSameFile($0, directory.path) } ? process : nil
+        let pathSuffix = "/" + directory.path.split(separator: "/").suffix(3).joined(separator: "/")
+        return words.contains { $0.hasSuffix(pathSuffix) || DataDirectory.isSameFile($0, directory.path) } ? process : nil
     }
 
-    /// Starts its process.
+    /// Starts the node's process.
     ///
     /// - Parameters:
-    ///   - isTied: Whether it ends with this process.
+    ///   - exitsWithParent: Whether the node exits when this process does.
     ///   - settings: Further options of `conclave serve`.
-    mutating func start(_ invitation: Invitation? = nil, isTied: Bool, settings: [String]) throws {
+    mutating func start(_ joinInfo: JoinInfo? = nil, exitsWithParent: Bool, settings: [String]) throws {
         var arguments = ["serve", "--data-dir", directory.path] + settings
         for listener in Listener.allCases { arguments += ["--" + listener.rawValue, try address(listener)] }
-        if let invitation { arguments += ["--join", invitation.peers] }
-        // It makes the file when it serves.
+        if let joinInfo { arguments += ["--join", joinInfo.peers] }
+        // The node creates this file again once it serves.
         unlink(directory.addressFile)
         let log = open(logFile, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
         guard log >= 0 else { throw CommandFailure(description: "cannot open '\(logFile)': \(String(cString: strerror(errno)))") }
         defer { close(log) }
         logStart = lseek(log, 0, SEEK_END)
-        let token = invitation.map { SecretBytes(Variables.joinToken + "=", $0.token, "\0") }
-        tie = isTied ? try ProcessTie() : nil
+        let token = joinInfo.map { SecretBytes(EnvironmentVariables.joinToken + "=", $0.token, "\0") }
+        tie = exitsWithParent ? try ParentDeathPipe() : nil
         let process = try ChildProcess.startConclave(
-            arguments, variables: Self.variables(isTied: isTied), entry: token, input: tie?.input, output: log, error: log)
+            arguments, variables: Self.variables(exitsWithParent: exitsWithParent), entry: token, input: tie?.input, output: log, error: log)
         tie?.bind(process)
         child = process
         do {
             try TextFile.write("\(process)\n", to: processFile)
         } catch {
-            // Nobody would find it again.
+            // Without a pid file, the process could never be found again.
             kill(process, SIGKILL)
             throw error
         }
     }
 
-    /// How a process ended that this process had started.
-    enum Ending {
-        /// By itself or because somebody asked.
+    /// How a node that this process started has exited.
+    enum ExitOutcome {
+        /// Exited with status 0, by itself or on request.
         case stopped
-        /// In words.
+        /// Failed; the text gives the exit status or the signal.
         case failed(String)
     }
 
-    /// - Returns: Nil while it runs, and when it was told.
-    func takeEnding() -> Ending? {
+    /// Reaps the node's process.
+    ///
+    /// - Returns: Nil while it is running, and once its exit has been reported.
+    func takeExitOutcome() -> ExitOutcome? {
         var status: CInt = 0
         guard let child, waitpid(child, &status, WNOHANG) == child else { return nil }
         // The lowest seven bits are the signal that ended it (wait(2)).
@@ -144,17 +149,17 @@ struct LocalNode: Sendable {
         return .failed(status & 0x7f == 0 ? "with status \(status >> 8 & 0xff)" : "by signal \(status & 0x7f)")
     }
 
-    /// Whether it was ever started.
+    /// Whether the node was ever started.
     var hasRun: Bool { access(logFile, F_OK) == 0 }
 
-    /// Whether it has served clients since its last start.
+    /// Whether the node has served clients since its last start.
     var hasServed: Bool { access(directory.addressFile, F_OK) == 0 }
 
-    /// Why it ended before it served.
-    var obituary: String {
-        let words = lastWords
-        guard words.contains("was removed from the cluster") else {
-            let reason = words.split(separator: "\n").last.map { ": \($0)" } ?? ""
+    /// Explains why the node exited before it served.
+    var startupFailureMessage: String {
+        let output = logTail
+        guard output.contains("was removed from the cluster") else {
+            let reason = output.split(separator: "\n").last.map { ": \($0)" } ?? ""
             return "node \(number) ended as it started\(reason)"
         }
         guard number > 1 else {
@@ -162,11 +167,11 @@ struct LocalNode: Sendable {
                 "the cluster has removed node 1, through which the others are found. They run on their own; for a new cluster choose another directory"
         }
         return
-            "the cluster has removed node \(number). To put a new one in its place, throw its data away and start again: rm -r \(directory.path.forShell)"
+            "the cluster has removed node \(number). To put a new one in its place, throw its data away and start again: rm -r \(directory.path.shellQuoted)"
     }
 
-    /// The end of what it has written to its log since its last start.
-    private var lastWords: String {
+    /// The end of what the node has logged since its last start.
+    private var logTail: String {
         let log = open(logFile, O_RDONLY | O_CLOEXEC)
         guard log >= 0 else { return "" }
         defer { close(log) }

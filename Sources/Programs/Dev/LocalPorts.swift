@@ -2,9 +2,9 @@ internal import CommandLine
 internal import Glibc
 internal import Synchronization
 
-/// TCP ports of 127.0.0.1, for nodes that are stopped and started again.
+/// Allocates TCP ports on 127.0.0.1 for nodes that are stopped and restarted.
 ///
-/// All are below the range from which the system gives ports to outgoing connections (32768 and up), so that a port stays free while its node is down.
+/// All ports are below the ephemeral range (32768 and up), so that a port stays free while its node is down.
 struct LocalPorts {
     /// The ports that this process has reserved.
     private static let reserved = Mutex<Set<Int>>([])
@@ -14,7 +14,7 @@ struct LocalPorts {
 
     init(taken: Set<Int>) { self.taken = taken }
 
-    /// - Returns: The first port from `first` on that is free and no node's.
+    /// - Returns: The lowest port from `first` upwards that is free and not assigned to a node.
     mutating func take(from first: Int) throws(CommandFailure) -> Int {
         guard let port = (first..<32_768).first(where: { !taken.contains($0) && Self.reserve($0) }) else {
             throw CommandFailure(description: "no port of 127.0.0.1 from \(first) to 32767 is free")
@@ -39,7 +39,8 @@ struct LocalPorts {
         }
     }
 
-    /// The lock is an abstract socket: like the port, it belongs to the network namespace, and it ends with its process (unix(7)).
+    /// The lock is an abstract socket: like the port, it belongs to the network namespace, and it is released when its
+    /// process exits (unix(7)).
     private static func lock(_ port: Int) -> CInt? {
         var address = sockaddr_un()
         address.sun_family = sa_family_t(AF_UNIX)
@@ -60,7 +61,7 @@ struct LocalPorts {
     private static func boundSocket(_ family: CInt, _ address: some BitwiseCopyable) -> CInt? {
         let descriptor = socket(family, CInt(SOCK_STREAM.rawValue) | CInt(SOCK_CLOEXEC.rawValue), 0)
         guard descriptor >= 0 else { return nil }
-        // As servers do: connections that have ended keep a port for a minute.
+        // Set SO_REUSEADDR as servers do, since closed connections hold a port for a minute.
         var yes: CInt = 1
         setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<CInt>.size))
         let status = withUnsafeBytes(of: address) { bind(descriptor, $0.baseAddress?.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count)) }

@@ -2,7 +2,7 @@ internal import AWSClient
 internal import Crypto
 internal import Keyring
 
-/// The IAM user of the runner of a cluster on this machine. It may do a runner's work and nothing else.
+/// The IAM user of a local cluster's function runner. It has only the permissions that a runner needs.
 struct RunnerUser {
     private static let name = "conclave-runner"
     private static let policy = """
@@ -14,21 +14,22 @@ struct RunnerUser {
     let authoritiesFile: String
     let region: String
 
-    /// Makes user and key, unless the file has a key that the cluster knows.
+    /// Creates the user and an access key, unless `file` already has a key that the cluster accepts.
     ///
-    /// - Parameter others: The files of other regions. Where accounts are shared, the key of one works in all, and only their home can make one.
+    /// - Parameter others: The credentials files of other regions. With shared accounts, one region's key works in all
+    ///   of them, and only the accounts' home region can create keys.
     func provideKey(in file: String, others: [String], root: AccessCredentials?) async throws {
         if let key = Self.key(in: file), try await account(of: key) != nil { return }
         guard let root, let account = try await account(of: root) else { throw ClientFailure("the file 'env' has no key that works") }
         for key in others.compactMap(Self.key) where try await self.account(of: key) == account { return try Self.write(key, to: file) }
         try await iam("CreateUser", as: root)
         try await iam("PutUserPolicy", [("PolicyName", "run-functions"), ("PolicyDocument", Self.policy)], as: root)
-        // Its secret is lost, and a user has two keys at most.
+        // Delete an old key, since its secret is lost and a user can have at most two keys.
         if let old = try await iam("ListAccessKeys", as: root).text("AccessKeyId") {
             try await iam("DeleteAccessKey", [("AccessKeyId", old)], as: root)
         }
-        let made = try await iam("CreateAccessKey", as: root)
-        guard let id = made.text("AccessKeyId"), let secret = made.secret("SecretAccessKey") else {
+        let created = try await iam("CreateAccessKey", as: root)
+        guard let id = created.text("AccessKeyId"), let secret = created.secret("SecretAccessKey") else {
             throw ClientFailure("the answer of \(endpoint.url) holds no key")
         }
         try Self.write(AccessCredentials(accessKeyID: id, secret: secret), to: file)
@@ -41,14 +42,14 @@ struct RunnerUser {
         try PrivateFile.write(text.bytes, to: file)
     }
 
-    /// Nil for a key that the cluster refuses.
+    /// Returns the key's account; nil if the cluster rejects the key.
     private func account(of key: AccessCredentials) async throws -> String? {
-        XMLAnswer(body: try await ask("sts", [("Action", "GetCallerIdentity"), ("Version", "2011-06-15")], as: key).body).text("Account")
+        XMLAnswer(body: try await send("sts", [("Action", "GetCallerIdentity"), ("Version", "2011-06-15")], as: key).body).text("Account")
     }
 
     @discardableResult
     private func iam(_ action: String, _ form: [(name: String, value: String)] = [], as key: AccessCredentials) async throws -> XMLAnswer {
-        let answer = try await ask("iam", form + [("Action", action), ("Version", "2010-05-08"), ("UserName", Self.name)], as: key)
+        let answer = try await send("iam", form + [("Action", action), ("Version", "2010-05-08"), ("UserName", Self.name)], as: key)
         let document = XMLAnswer(body: answer.body)
         guard answer.status == 200 || document.text("Code") == "EntityAlreadyExists" else {
             throw ClientFailure(status: answer.status, code: document.text("Code"), message: document.text("Message"))
@@ -56,7 +57,7 @@ struct RunnerUser {
         return document
     }
 
-    private func ask(_ service: String, _ form: [(name: String, value: String)], as key: AccessCredentials) async throws -> ClusterAnswer {
+    private func send(_ service: String, _ form: [(name: String, value: String)], as key: AccessCredentials) async throws -> ClientResponse {
         let connection = try await HTTPSConnection.open(endpoint, authoritiesFile: authoritiesFile)
         // A connection that fails closes itself.
         let answer = try await connection.query(form, of: service, as: key, region: region)

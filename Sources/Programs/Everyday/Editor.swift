@@ -6,41 +6,43 @@ internal import Glibc
 internal import Processes
 internal import Synchronization
 
-/// The user's editor, on a file in a private directory in memory.
+/// Runs the user's editor on a file in a private, memory-backed directory.
 ///
-/// A file without a name would not do: editors save by renaming, and put their swap files beside the file or else onto a disk.
+/// An anonymous file would not work: editors save by renaming, and put swap files next to the file or otherwise on
+/// disk.
 enum Editor {
-    /// These would keep parts of the text in the home directory.
+    /// Vim variants, which need ``vimOptions`` to keep them from saving parts of the text in the home directory.
     private static let vims = ["vim", "gvim", "nvim"]
     private static let vimOptions = " -n -i NONE -c 'set noundofile nobackup nowritebackup'"
-    /// 0 while no editor runs.
+    /// The editor's process ID; 0 while no editor is running.
     private static let process = Atomic<pid_t>(0)
 
-    /// - Parameter suffix: Of the file's name, by which editors choose their colours.
-    /// - Returns: What the file holds when the editor has ended. The file is gone by then.
+    /// - Parameter suffix: The file name extension, by which editors choose syntax highlighting.
+    /// - Returns: The file's content after the editor has exited. The file is removed before returning.
     static func edit(_ text: SecretBytes, suffix: String) throws -> SecretBytes {
-        // No signal but SIGKILL ends this process while the file exists. Ctrl-C and Ctrl-\ are the editor's keys.
-        let usual = [SIGINT, SIGQUIT].map { ($0, signal($0, SIG_IGN)) } + [SIGTERM, SIGHUP].map { ($0, signal($0) { Editor.passOn($0) }) }
-        defer { for (number, handler) in usual { signal(number, handler) } }
+        // Keep signals from ending this process while the file exists; only SIGKILL cannot be caught. Ctrl-C and Ctrl-\
+        // belong to the editor.
+        let previousHandlers = [SIGINT, SIGQUIT].map { ($0, signal($0, SIG_IGN)) } + [SIGTERM, SIGHUP].map { ($0, signal($0) { Editor.forward($0) }) }
+        defer { for (number, handler) in previousHandlers { signal(number, handler) } }
         let directory = try makeDirectory()
         defer {
-            do { try FileManager.default.removeItem(atPath: directory) } catch { FileHandles.say("Remove '\(directory)': it may hold the value.") }
+            do { try FileManager.default.removeItem(atPath: directory) } catch { FileHandles.printToStandardError("Remove '\(directory)': it may hold the value.") }
         }
         let path = "\(directory)/secret\(suffix)"
-        let file = try OpenFile(open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600), "create '\(path)'")
-        guard text.withUnsafeBytes({ FileHandles.writeUnchanged($0, to: file.number) }) else { throw CommandFailure(attempt: "write '\(path)'") }
+        let file = try OwnedDescriptor(open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600), "create '\(path)'")
+        guard text.withUnsafeBytes({ FileHandles.writeUnchanged($0, to: file.rawValue) }) else { throw CommandFailure(attempt: "write '\(path)'") }
         withExtendedLifetime(file) {}
         try run(on: path)
         return try ValueInput.read(file: path)
     }
 
-    private static func passOn(_ signal: CInt) {
+    private static func forward(_ signal: CInt) {
         let editor = process.load(ordering: .relaxed)
         if editor > 0 { kill(editor, signal) }
     }
 
     private static func makeDirectory() throws -> String {
-        for parent in [Variables.text("XDG_RUNTIME_DIR"), "/dev/shm", "/tmp"].compactMap({ $0 }) where linux_is_in_memory(parent) == 1 {
+        for parent in [EnvironmentVariables.text("XDG_RUNTIME_DIR"), "/dev/shm", "/tmp"].compactMap({ $0 }) where linux_is_in_memory(parent) == 1 {
             var template = Array("\(parent)/conclave.XXXXXX".utf8CString)
             if let path = template.withUnsafeMutableBufferPointer({ $0.baseAddress.flatMap { mkdtemp($0) }.map { String(cString: $0) } }) {
                 return path
@@ -49,25 +51,26 @@ enum Editor {
         throw CommandFailure(description: "no writable directory in memory was found; set XDG_RUNTIME_DIR to a directory on a tmpfs")
     }
 
-    /// As in git, the variable is a command of the shell. A plain one replaces the shell, so that signals reach the editor.
+    /// Builds the shell command. As in git, the variable is interpreted by the shell. A simple command is run with
+    /// `exec`, so that signals reach the editor.
     private static func command(_ editor: String) -> String {
         let program = String(editor.split(separator: " ").first ?? "")
         guard !program.contains("="), !editor.contains(where: ";&|(\n".contains) else { return "trap : INT QUIT; \(editor)" }
         return "exec \(editor)\(isVim(program) ? vimOptions : "")"
     }
 
-    /// Also under another name: `vi` and `editor` are often links to it.
+    /// Also detects Vim under another name, since `vi` and `editor` are often links to it.
     private static func isVim(_ program: String) -> Bool {
-        let places = program.contains("/") ? [program] : (Variables.text("PATH") ?? "").split(separator: ":").map { "\($0)/\(program)" }
-        let file = places.first { access($0, X_OK) == 0 }.flatMap { realpath($0, nil) }
+        let candidates = program.contains("/") ? [program] : (EnvironmentVariables.text("PATH") ?? "").split(separator: ":").map { "\($0)/\(program)" }
+        let file = candidates.first { access($0, X_OK) == 0 }.flatMap { realpath($0, nil) }
         defer { free(file) }
         let names = [program, file.map { String(cString: $0) } ?? ""].compactMap { $0.split(separator: "/").last }
         return names.contains { name in vims.contains { name.hasPrefix($0) } }
     }
 
-    /// Unlike a ``ChildProcess``, the editor stays in this process's group, which has the terminal.
+    /// Unlike a ``ChildProcess``, the editor stays in this process's group, which owns the terminal.
     private static func run(on path: String) throws {
-        let editor = Variables.text("EDITOR") ?? Variables.text("VISUAL") ?? "vi"
+        let editor = EnvironmentVariables.text("EDITOR") ?? EnvironmentVariables.text("VISUAL") ?? "vi"
         var attributes = posix_spawnattr_t()
         posix_spawnattr_init(&attributes)
         defer { posix_spawnattr_destroy(&attributes) }
@@ -77,10 +80,10 @@ enum Editor {
         for number in [SIGINT, SIGQUIT, SIGPIPE] { sigaddset(&signals, number) }
         posix_spawnattr_setsigdefault(&attributes, &signals)
         posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
-        let words = ["sh", "-c", "\(command(editor)) \(path.forShell)"].map { (word: String) in strdup(word) } + [nil]
+        let words = ["sh", "-c", "\(command(editor)) \(path.shellQuoted)"].map { (word: String) in strdup(word) } + [nil]
         defer { for word in words { free(word) } }
         var (child, status) = (pid_t(0), CInt(0))
-        errno = posix_spawn(&child, "/bin/sh", nil, &attributes, words, Variables.entries { _ in true } + [nil])
+        errno = posix_spawn(&child, "/bin/sh", nil, &attributes, words, EnvironmentVariables.entries { _ in true } + [nil])
         guard errno == 0 else { throw CommandFailure(attempt: "run /bin/sh") }
         process.store(child, ordering: .relaxed)
         defer { process.store(0, ordering: .relaxed) }

@@ -1,13 +1,13 @@
-/// Draws names as tree(1) draws files; a slash ends a folder. A secret and a folder may have the same name.
+/// Draws names as a tree, like tree(1), with slashes separating folders. A secret and a folder may have the same name.
 enum NameTree {
-    /// - Parameter names: Sorted by their bytes, so that the names of a folder are neighbours.
+    /// - Parameter names: Sorted bytewise, so that the names in a folder are adjacent.
     static func text(_ names: [String]) -> String {
         var text = ""
         draw(names.map { $0[...] }[...], indent: nil, into: &text)
         return text
     }
 
-    /// - Parameter indent: Nil at the top, which has no lines.
+    /// - Parameter indent: Nil at the top level, which has no connecting lines.
     private static func draw(_ names: ArraySlice<Substring>, indent: String?, into text: inout String) {
         var rest = names
         while let first = rest.first {

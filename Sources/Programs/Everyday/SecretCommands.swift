@@ -9,9 +9,9 @@ package enum SecretCommands {
         ]
     }
 
-    /// Parses `secret get` without the tree of all commands, which takes longer to build than the request takes.
+    /// Parses `secret get` without building the whole command tree, which would take longer than the request itself.
     ///
-    /// - Returns: Nil for any other command, for `--help` and for a mistake.
+    /// - Returns: Nil for any other command, for `--help` and for invalid arguments.
     package static func parseGet(_ arguments: [String]) async -> (any ParsableCommand)? {
         arguments.starts(with: ["secret", "get"]) ? try? await SecretGet.asyncParse(Array(arguments.dropFirst(2))) : nil
     }

@@ -26,8 +26,8 @@ struct SecretDelete: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let days = try recoveryDays.map { try Given(text: $0, origin: "--recovery-days").read(Reader.number(in: 7...30)) }
-        var secret = try NamedSecret(self.secret, options)
+        let days = try recoveryDays.map { try RawSetting(text: $0, origin: "--recovery-days").parse(SettingParser.number(in: 7...30)) }
+        var secret = try SingleSecretClient(self.secret, options)
         if force { try await confirm(&secret) }
         let answer = try await secret.call("DeleteSecret") { json in
             if force { json.member("ForceDeleteWithoutRecovery", true) } else { json.member("RecoveryWindowInDays", Int64(days ?? 30)) }
@@ -37,17 +37,18 @@ struct SecretDelete: AsyncParsableCommand {
         options.show(outcome, "Deleted \(outcome.name)\(force ? " permanently" : recovery).\n")
     }
 
-    private func confirm(_ secret: inout NamedSecret) async throws {
-        // A forced deletion also succeeds for a mistyped name. The right to delete is enough all the same.
-        let description = try await secret.ask("DescribeSecret")
-        if description.code != NamedSecret.denied { secret.id = SecretOutcome(try await secret.accept(description)).arn }
+    private func confirm(_ secret: inout SingleSecretClient) async throws {
+        // A forced deletion succeeds even for a mistyped name, so look the secret up first. A denied lookup is ignored,
+        // since permission to delete must be enough.
+        let description = try await secret.send("DescribeSecret")
+        if description.code != SingleSecretClient.denied { secret.id = SecretOutcome(try await secret.accept(description)).arn }
         var isConfirmed = false
-        try confirmation.run(typing: self.secret, options.format) { isMeant in
-            isConfirmed = isMeant
-            if !isMeant { FileHandles.say("With --force, \(secret.id) and all its versions are deleted without recovery.") }
+        try confirmation.run(typing: self.secret, options.format) { isAccepted in
+            isConfirmed = isAccepted
+            if !isAccepted { FileHandles.printToStandardError("With --force, \(secret.id) and all its versions are deleted without recovery.") }
         }
         guard !isConfirmed else { return }
-        if options.format == .json { FileHandles.say("Nothing was changed. To do it, run this again with --accept-data-loss.") }
+        if options.format == .json { FileHandles.printToStandardError("Nothing was changed. To do it, run this again with --accept-data-loss.") }
         throw ExitCode.failure
     }
 }
@@ -63,9 +64,9 @@ struct SecretRestore: AsyncParsableCommand {
     @OptionGroup var options: ClientOptions
 
     func run() async throws {
-        var secret = try NamedSecret(self.secret, options)
+        var secret = try SingleSecretClient(self.secret, options)
         let outcome = SecretOutcome(try await secret.call("RestoreSecret"))
-        // RestoreSecret answers the same for a secret that was not deleted.
+        // RestoreSecret gives the same response for a secret that was not deleted.
         options.show(outcome, "\(outcome.name) is available, and not scheduled for deletion.\n")
     }
 }

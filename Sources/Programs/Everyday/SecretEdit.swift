@@ -15,7 +15,7 @@ struct SecretEdit: AsyncParsableCommand {
             Example:
               conclave secret edit prod/db
             """)
-    /// A version cannot be written without a label.
+    /// A temporary label for the new version, since a version cannot be written without one.
     private static let draftLabel = "CONCLAVE_EDIT"
 
     @Argument(help: "Name or ARN of the secret.", completion: .secretName)
@@ -24,8 +24,8 @@ struct SecretEdit: AsyncParsableCommand {
     @OptionGroup var options: ClientOptions
 
     func run() async throws {
-        var secret = try NamedSecret(self.secret, options)
-        let old = try await secret.read(Reference(id: secret.id))
+        var secret = try SingleSecretClient(self.secret, options)
+        let old = try await secret.read(ValueReference(id: secret.id))
         guard old.value.isText else { throw CommandFailure(description: "'\(old.name)' is binary; replace it with 'conclave secret set --file'") }
         // The node would close an idle connection, and the editor must not inherit it.
         await secret.client.close()
@@ -33,42 +33,43 @@ struct SecretEdit: AsyncParsableCommand {
         var outcome = SecretOutcome(name: old.name, arn: old.arn, versionId: old.versionID)
         outcome.changed = new != old.value
         guard new != old.value else { return options.show(outcome, "\(old.name) is unchanged.\n") }
-        // The name may be another secret's by now.
+        // Use the ARN, since the name may belong to another secret by now.
         secret.id = old.arn
         let version = try await Self.replace(old, with: new, in: &secret)
         outcome.versionId = version
         options.show(outcome, "Updated \(old.name), version \(version).\n")
     }
 
-    private static func edited(_ old: SecretBytes) throws -> SecretValue {
+    private static func edited(_ old: SecretBytes) throws -> FetchedSecretValue {
         let isJSON = SecretObject(old) != nil
         var text = old
         while true {
             text = try Editor.edit(text, suffix: isJSON ? ".json" : ".txt")
-            // Editors end the last line.
+            // Remove the trailing newline that editors add.
             if text.endsWithLineBreak, !old.endsWithLineBreak {
                 text = text.prefix(text.count - (text.withUnsafeBytes { $0.suffix(2).elementsEqual("\r\n".utf8) } ? 2 : 1))
             }
             guard text.count > 0 else { throw CommandFailure(description: "the file is empty, so nothing was stored") }
-            guard let fault = fault(in: text, wasJSON: isJSON) else { return SecretValue(isText: true, bytes: text) }
-            guard isatty(STDIN_FILENO) == 1 else { throw CommandFailure(description: "\(fault), so nothing was stored") }
-            _ = FileHandles.write("Not stored: \(fault). Edit it again? [Y/n] ", to: STDERR_FILENO)
+            guard let problem = validationError(in: text, wasJSON: isJSON) else { return FetchedSecretValue(isText: true, bytes: text) }
+            guard isatty(STDIN_FILENO) == 1 else { throw CommandFailure(description: "\(problem), so nothing was stored") }
+            _ = FileHandles.write("Not stored: \(problem). Edit it again? [Y/n] ", to: STDERR_FILENO)
             guard let answer = readLine()?.trimmed.lowercased(), ["", "y", "yes"].contains(answer) else { throw ExitCode.failure }
         }
     }
 
-    private static func fault(in text: SecretBytes, wasJSON: Bool) -> String? {
+    private static func validationError(in text: SecretBytes, wasJSON: Bool) -> String? {
         guard text.isUTF8 else { return "the text is not UTF-8" }
         guard wasJSON, SecretObject(text) == nil else { return nil }
         do throws(JSONError) { _ = try JSONReader.readSecret(text.bytes) } catch { return "the value is no longer JSON (\(error))" }
         return "the value is no longer a JSON object"
     }
 
-    /// PutSecretValue takes no condition, but moving a label does. So the value is written as a draft, and then made current.
+    /// Replaces the value only if it is unchanged. PutSecretValue has no condition but moving a label does, so the
+    /// value is written as a draft and then made current.
     ///
     /// - Returns: The ID of the new version.
-    private static func replace(_ old: Reading, with value: SecretValue, in secret: inout NamedSecret) async throws -> String {
-        // Changes nothing, and finds a missing right or an earlier conflict before there is a draft.
+    private static func replace(_ old: FetchedVersion, with value: FetchedSecretValue, in secret: inout SingleSecretClient) async throws -> String {
+        // A no-op move, which detects a missing permission or an earlier conflict before a draft exists.
         try await makeCurrent(old.versionID, after: old, in: &secret)
         let version = UUID().uuidString.lowercased()
         try await secret.call("PutSecretValue") { json in
@@ -77,8 +78,8 @@ struct SecretEdit: AsyncParsableCommand {
         }
         var failure: (any Error)?
         do { try await makeCurrent(version, after: old, in: &secret) } catch { failure = error }
-        // A label that stays does no harm, and the next edit takes it over.
-        _ = try? await secret.ask("UpdateSecretVersionStage") { json in
+        // Errors are ignored: a leftover label is harmless, and the next edit moves it.
+        _ = try? await secret.send("UpdateSecretVersionStage") { json in
             json.member("VersionStage", draftLabel)
             json.member("RemoveFromVersionId", version)
         }
@@ -86,9 +87,9 @@ struct SecretEdit: AsyncParsableCommand {
         return version
     }
 
-    private static func makeCurrent(_ version: String, after old: Reading, in secret: inout NamedSecret) async throws {
+    private static func makeCurrent(_ version: String, after old: FetchedVersion, in secret: inout SingleSecretClient) async throws {
         let answer = try await secret.moveCurrent(from: old.versionID, to: version)
-        if answer.code == "InvalidParameterException", try await secret.read(Reference(id: old.arn)).versionID != old.versionID {
+        if answer.code == "InvalidParameterException", try await secret.read(ValueReference(id: old.arn)).versionID != old.versionID {
             throw CommandFailure(description: "'\(old.name)' was changed while you edited it, and keeps that change; edit it again")
         }
         _ = try await secret.accept(answer)

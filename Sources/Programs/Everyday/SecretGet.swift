@@ -28,18 +28,18 @@ struct SecretGet: AsyncParsableCommand {
     @OptionGroup var options: ClientOptions
 
     func run() async throws {
-        var reference = try Given(text: secret, origin: "SECRET").read(Reference.read)
+        var reference = try RawSetting(text: secret, origin: "SECRET").parse(ValueReference.parse)
         if label != nil || versionId != nil {
             guard reference.source.stage == nil, reference.source.versionID == nil else {
                 throw ValidationError("the reference names a version already; leave out --label and --version-id")
             }
             (reference.source.stage, reference.source.versionID) = (label, versionId)
         }
-        // One request needs no thread for each core.
+        // A single request does not need one thread per core.
         NIOSingletons.groupLoopCountSuggestion = 1
-        var secret = try NamedSecret(of: reference, options)
+        var secret = try SingleSecretClient(of: reference, options)
         let reading = try await secret.read(reference)
-        let value = try reference.member.map { SecretValue(isText: true, bytes: try reading.member($0)) } ?? reading.value
+        let value = try reference.member.map { FetchedSecretValue(isText: true, bytes: try reading.member($0)) } ?? reading.value
         if options.format == .json { return FileHandles.print(Self.json(of: value, in: reading)) }
         try Self.print(value.bytes)
     }
@@ -52,7 +52,7 @@ struct SecretGet: AsyncParsableCommand {
         guard isWritten else { throw CommandFailure(attempt: "write the value") }
     }
 
-    private static func json(of value: SecretValue, in reading: Reading) -> SecretBytes {
+    private static func json(of value: FetchedSecretValue, in reading: FetchedVersion) -> SecretBytes {
         var writer = JSONWriter()
         writer.object { json in
             json.member("arn", reading.arn)

@@ -28,18 +28,18 @@ struct SecretHistory: AsyncParsableCommand {
     @OptionGroup var options: ClientOptions
 
     func run() async throws {
-        var secret = try NamedSecret(self.secret, options)
+        var secret = try SingleSecretClient(self.secret, options)
         var (versions, seen, token) = ([Version](), Set<String>(), String?.none)
         repeat {
             let page = try await secret.call("ListSecretVersionIds") { json in
                 json.member("IncludeDeprecated", true)
                 json.member("NextToken", ifAny: token)
             }
-            // The list begins anew if the version at the end of a page was removed meanwhile.
+            // Skip duplicates: the listing restarts if the last version of a page has been removed in the meantime.
             versions += page.list("Versions").map(Version.init).filter { seen.insert($0.versionId).inserted }
             token = page["NextToken"]?.text
         } while token != nil
-        // The cluster lists them in the order in which they were written.
+        // The cluster lists versions oldest first.
         versions.reverse()
         options.show(["versions": versions], TextTable.text(["VERSION", "CREATED", "LABELS", "BY"], versions.map(\.cells)))
     }

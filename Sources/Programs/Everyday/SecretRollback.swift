@@ -12,7 +12,7 @@ struct SecretRollback: AsyncParsableCommand {
             Example:
               conclave secret rollback prod/db
             """)
-    /// AWS's limits.
+    /// AWS's limits on the length of a version ID.
     private static let versionIDLengths = 32...64
 
     @Argument(help: "Name or ARN of the secret.", completion: .secretName)
@@ -24,7 +24,7 @@ struct SecretRollback: AsyncParsableCommand {
     @OptionGroup var options: ClientOptions
 
     func run() async throws {
-        var secret = try NamedSecret(self.secret, options)
+        var secret = try SingleSecretClient(self.secret, options)
         let description = try await secret.call("DescribeSecret")
         var outcome = SecretOutcome(description)
         guard let current = Self.version(labelled: VersionPlan.currentLabel, in: description) else {
@@ -38,7 +38,7 @@ struct SecretRollback: AsyncParsableCommand {
         _ = try await secret.accept(try await secret.moveCurrent(from: current, to: target))
         options.show(outcome, "Rolled \(outcome.name) back to version \(target.asOneLine).\n")
         if case .bool(true)? = description["RotationEnabled"] {
-            FileHandles.say("The secret is rotated, and a rollback changes no password in its database; check that the earlier one still works.")
+            FileHandles.printToStandardError("The secret is rotated, and a rollback changes no password in its database; check that the earlier one still works.")
         }
     }
 

@@ -35,7 +35,7 @@ struct SecretSet: AsyncParsableCommand {
 
     @OptionGroup var options: ClientOptions
 
-    /// ArgumentParser's own error would quote them, and one may be the value.
+    /// Captures extra arguments, because ArgumentParser's own error would quote them and one may be the secret value.
     @Argument(parsing: .allUnrecognized, help: .private)
     var unexpected: [String] = []
 
@@ -44,7 +44,8 @@ struct SecretSet: AsyncParsableCommand {
             throw ValidationError(
                 "unknown option or extra argument; the value is never an argument, so give it on standard input, at the prompt, or with --file")
         }
-        // Other tools take NAME=VALUE. Here that is a valid name, which every list and the audit trail would show.
+        // Other tools accept NAME=VALUE. Here that is a valid name, which would expose the value in every listing and
+        // in the audit trail.
         guard !secret.contains("=") || generate || file ?? "-" != "-" || isatty(STDIN_FILENO) == 0 else {
             throw ValidationError("the value is never an argument, so give the name alone; for a name with '=', use a pipe or --file")
         }
@@ -53,24 +54,24 @@ struct SecretSet: AsyncParsableCommand {
     }
 
     func run() async throws {
-        var secret = try NamedSecret(self.secret, options)
+        var secret = try SingleSecretClient(self.secret, options)
         let bytes = try input()
         guard bytes.count > 0 else { throw CommandFailure(description: "the value is empty, and a secret needs at least one byte") }
-        let (answer, isNew) = try await Self.store(SecretValue(isText: !binary && bytes.isUTF8, bytes: bytes), in: &secret)
+        let (answer, isNew) = try await Self.store(FetchedSecretValue(isText: !binary && bytes.isUTF8, bytes: bytes), in: &secret)
         var outcome = SecretOutcome(try await secret.accept(answer))
         outcome.created = isNew
         options.show(outcome, "\(isNew ? "Created" : "Updated") \(outcome.name), version \(outcome.versionId ?? "").\n")
         guard !binary, Self.looksEchoed(bytes) else { return }
         if let file, file != "-" {
-            FileHandles.say("The file '\(file.asOneLine)' ends with a line break, which is stored too.")
+            FileHandles.printToStandardError("The file '\(file.asOneLine)' ends with a line break, which is stored too.")
         } else {
-            FileHandles.say("The value ends with a line break, which is stored too. To leave it out, use printf %s instead of echo.")
+            FileHandles.printToStandardError("The value ends with a line break, which is stored too. To leave it out, use printf %s instead of echo.")
         }
     }
 
     private func input() throws -> SecretBytes {
         if generate {
-            let count = try length.map { try Given(text: $0, origin: "--length").read(Reader.number(in: 1...4_096)) }
+            let count = try length.map { try RawSetting(text: $0, origin: "--length").parse(SettingParser.number(in: 1...4_096)) }
             return ValueInput.generate(length: count ?? Self.lengthDefault)
         }
         if let file, file != "-" { return try ValueInput.read(file: file) }
@@ -78,22 +79,23 @@ struct SecretSet: AsyncParsableCommand {
         return try ValueInput.read(STDIN_FILENO, named: "standard input")
     }
 
-    /// Needs only the right for what it does in the end: to create, or to update.
-    private static func store(_ value: SecretValue, in secret: inout NamedSecret) async throws -> (answer: SecretsAnswer, isNew: Bool) {
+    /// Updates or creates the secret. The caller needs permission only for the operation that ends up being used.
+    private static func store(_ value: FetchedSecretValue, in secret: inout SingleSecretClient) async throws -> (answer: SecretsAnswer, isNew: Bool) {
         let (name, version) = (secret.id, UUID().uuidString.lowercased())
-        let update = try await secret.ask("PutSecretValue") { $0.members(of: value, version: version) }
-        guard update.code == NamedSecret.notFound || update.code == NamedSecret.denied, !name.hasPrefix("arn:") else { return (update, false) }
+        let update = try await secret.send("PutSecretValue") { $0.members(of: value, version: version) }
+        guard update.code == SingleSecretClient.notFound || update.code == SingleSecretClient.denied, !name.hasPrefix("arn:") else { return (update, false) }
         let creation = try await secret.client.call("CreateSecret") { json in
             json.member("Name", name)
             json.members(of: value, version: version)
         }
-        if update.code == NamedSecret.denied, creation.status != 200 { return (update, false) }
+        if update.code == SingleSecretClient.denied, creation.status != 200 { return (update, false) }
         guard creation.code == "ResourceExistsException" else { return (creation, true) }
-        // Another caller has created it meanwhile.
-        return (try await secret.ask("PutSecretValue") { $0.members(of: value, version: version) }, false)
+        // Another caller has created the secret in the meantime.
+        return (try await secret.send("PutSecretValue") { $0.members(of: value, version: version) }, false)
     }
 
-    /// One line with its line break, which does no harm after JSON.
+    /// Whether the value is a single line with a trailing newline, as `echo` produces. JSON objects are exempt, since a
+    /// newline after them is harmless.
     private static func looksEchoed(_ value: SecretBytes) -> Bool {
         value.withUnsafeBytes { $0.firstIndex(of: UInt8(ascii: "\n")) == $0.count - 1 } && SecretObject(value) == nil
     }

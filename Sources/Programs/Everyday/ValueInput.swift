@@ -5,11 +5,11 @@ internal import Glibc
 internal import JSON
 internal import Processes
 
-/// Where a new value comes from.
+/// Reads or generates a new secret value.
 enum ValueInput {
-    /// AWS's limit.
+    /// AWS's limit on the size of a secret value.
     static let byteCountMax = 65_536
-    /// Needs no quoting in a shell, a URL or a configuration file.
+    /// Characters that need no quoting in a shell, a URL or a configuration file.
     private static let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789".utf8)
 
     static func generate(length: Int) -> SecretBytes {
@@ -17,24 +17,24 @@ enum ValueInput {
     }
 
     static func read(file path: String) throws -> SecretBytes {
-        let file = try OpenFile(open(path, O_RDONLY | O_CLOEXEC), "open '\(path)'")
+        let file = try OwnedDescriptor(open(path, O_RDONLY | O_CLOEXEC), "open '\(path)'")
         defer { withExtendedLifetime(file) {} }
-        return try read(file.number, named: "'\(path)'")
+        return try read(file.rawValue, named: "'\(path)'")
     }
 
-    /// Reads to the end, or until there is more than a secret holds.
+    /// Reads to the end of the input; throws if it exceeds ``byteCountMax``.
     static func read(_ descriptor: CInt, named origin: String) throws -> SecretBytes {
         var count = 0
-        let room = try SecretBytes(count: byteCountMax + 1) { room in
-            while count < room.count {
-                let more = Glibc.read(descriptor, room.baseAddress?.advanced(by: count), room.count - count)
+        let buffer = try SecretBytes(count: byteCountMax + 1) { buffer in
+            while count < buffer.count {
+                let more = Glibc.read(descriptor, buffer.baseAddress?.advanced(by: count), buffer.count - count)
                 if more == 0 { return }
                 guard more > 0 || errno == EINTR else { throw CommandFailure(attempt: "read \(origin)") }
                 count += max(more, 0)
             }
             throw tooLong
         }
-        return room.prefix(count)
+        return buffer.prefix(count)
     }
 
     static var tooLong: CommandFailure { CommandFailure(description: "a secret holds at most \(byteCountMax) bytes; nothing was stored") }
@@ -49,15 +49,15 @@ extension SecretBytes {
 }
 
 extension JSONWriter {
-    /// With its version's ID, which makes the request safe to repeat.
-    mutating func members(of value: SecretValue, version: String) {
+    /// Writes the value and its version ID, which makes the request idempotent.
+    mutating func members(of value: FetchedSecretValue, version: String) {
         member("ClientRequestToken", version)
         if value.isText { member("SecretString", secretText: value.bytes) } else { member("SecretBinary", base64: value.bytes) }
     }
 }
 
 extension CommandFailure {
-    /// Of a system call that has just failed.
+    /// Describes the system call that has just failed, using `errno`.
     ///
     /// - Parameter attempt: Completes the sentence "cannot ...".
     init(attempt: @autoclosure () -> String) {

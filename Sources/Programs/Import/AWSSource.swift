@@ -2,32 +2,32 @@ internal import AWSClient
 internal import CommandLine
 internal import JSON
 
-/// The secrets of an account in AWS, or in another cluster.
+/// Reads the secrets of an account in AWS, or in another cluster.
 ///
-/// What AWS does for itself stays behind: AWSPENDING of a rotation, and tags that begin with `aws:`.
+/// AWS's own bookkeeping is not imported: a rotation's AWSPENDING label, and tags that begin with `aws:`.
 struct AWSSource: ImportSource {
-    /// So few that a page fits into an answer, however long descriptions and tags are.
+    /// Small enough that a page fits into one response, however long descriptions and tags are.
     private static let pageSize: Int64 = 25
 
     private var client: SecretsClient
-    private let takesHistory: Bool
+    private let includesHistory: Bool
     private var page: ArraySlice<JSONValue> = []
     private var pageToken: String?
     private var isLastPage = false
 
-    init(_ client: SecretsClient, takesHistory: Bool) { (self.client, self.takesHistory) = (client, takesHistory) }
+    init(_ client: SecretsClient, includesHistory: Bool) { (self.client, self.includesHistory) = (client, includesHistory) }
 
     mutating func next() async throws(ClientFailure) -> ImportItem? {
         while page.isEmpty {
             if isLastPage { return nil }
-            try await turnPage()
+            try await fetchNextPage()
         }
         let secret = page.removeFirst()
         guard let name = secret["Name"]?.text else { throw ClientFailure("\(client.url) lists a secret without a name") }
         return ImportItem(name: name, try await read(secret, id: secret["ARN"]?.text ?? name))
     }
 
-    private mutating func turnPage() async throws(ClientFailure) {
+    private mutating func fetchNextPage() async throws(ClientFailure) {
         let token = pageToken
         let answer = try await client.call("ListSecrets") { json in
             json.member("MaxResults", Self.pageSize)
@@ -41,10 +41,10 @@ struct AWSSource: ImportSource {
         isLastPage = pageToken == nil
     }
 
-    private mutating func read(_ secret: JSONValue, id: String) async throws(ClientFailure) -> Result<ImportedSecret, Objection> {
+    private mutating func read(_ secret: JSONValue, id: String) async throws(ClientFailure) -> Result<ImportedSecret, InvalidValue> {
         var imported = ImportedSecret(description: secret["Description"]?.text, tags: Self.tags(secret["Tags"]), versions: [])
         var versions = Self.versions(secret["SecretVersionsToStages"])
-        if takesHistory {
+        if includesHistory {
             switch try await client.versions(of: id) {
             case .success(let all): versions += all.filter(\.labels.isEmpty).suffix(ImportedSecret.historyMax)
             case .failure(let objection): return .failure(objection)
@@ -55,7 +55,7 @@ struct AWSSource: ImportSource {
                 json.member("SecretId", id)
                 json.member("VersionId", version)
             }
-            guard answer.status == 200, let value = answer.value else { return .failure(Objection("cannot be read there: \(answer.refusal)")) }
+            guard answer.status == 200, let value = answer.value else { return .failure(InvalidValue("cannot be read there: \(answer.refusal)")) }
             let read = ImportedSecret.Version(id: version, labels: labels, value: value)
             if labels.isEmpty { imported.history.append(read) } else { imported.versions.append(read) }
         }

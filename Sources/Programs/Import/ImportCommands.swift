@@ -4,7 +4,7 @@ internal import CommandLine
 internal import Crypto
 internal import Keyring
 
-/// `conclave import`: takes secrets over from where they were before.
+/// `conclave import`: migrates secrets from another store or from a file.
 package struct ImportCommands: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "import", abstract: "Import secrets from AWS, Vault, a .env file or a JSON file.",
@@ -16,7 +16,7 @@ package struct ImportCommands: AsyncParsableCommand {
 
     package init() {}
 
-    /// Where the secrets go, and how.
+    /// The options for the destination cluster and for how to write to it.
     struct Target: ParsableArguments {
         @Flag(help: "Show what would happen, and write nothing.")
         var dryRun = false
@@ -29,38 +29,38 @@ package struct ImportCommands: AsyncParsableCommand {
 
         @OptionGroup(title: "The cluster, and who writes to it") var identity: IdentityOptions
 
-        func take(_ source: some ImportSource) async throws {
-            var run = ImportRun(into: try await cluster(), isDryRun: dryRun, overwrites: overwrite)
+        func importAll(_ source: some ImportSource) async throws {
+            var run = SecretImporter(into: try await cluster(), isDryRun: dryRun, overwrites: overwrite)
             var source = source
             source.prepare(for: run.cluster)
             try await report(ofParameters: false) {
                 guard let item = try await source.next() else { return nil }
-                return try await run.take(item)
+                return try await run.importItem(item)
             }
         }
 
-        func take(parameters source: ParameterSource) async throws {
-            var (run, source) = (ParameterImport(cluster: try await cluster(), isDryRun: dryRun, overwrites: overwrite), source)
+        func importAll(parameters source: ParameterSource) async throws {
+            var (run, source) = (ParameterImporter(cluster: try await cluster(), isDryRun: dryRun, overwrites: overwrite), source)
             try await report(ofParameters: true) {
                 guard let item = try await source.next() else { return nil }
-                return try await run.take(item.parameter, named: item.name)
+                return try await run.importItem(item.parameter, named: item.name)
             }
         }
 
         private func cluster() async throws -> SecretsClient {
             let settings = try ClientSettings(try identity.source())
-            let connection = SteadyConnection(endpoint: settings.endpoint, authoritiesFile: settings.authoritiesFile)
+            let connection = RetryingConnection(endpoint: settings.endpoint, authoritiesFile: settings.authoritiesFile)
             return SecretsClient(connection, region: settings.region, credentials: try await RenewingCredentials(settings))
         }
 
-        /// - Parameter takeNext: Returns nil at the end.
-        private func report(ofParameters: Bool, _ takeNext: () async throws -> ImportReport.Entry?) async throws {
+        /// - Parameter importNext: Imports one item; returns nil when none is left.
+        private func report(ofParameters: Bool, _ importNext: () async throws -> ImportReport.Entry?) async throws {
             var report = ImportReport(dryRun: dryRun, isOfParameters: ofParameters)
             do {
                 let work = dryRun ? "Comparing" : "Importing"
                 let progress = ProgressLine(work)
                 defer { progress.end() }
-                while let entry = try await takeNext() {
+                while let entry = try await importNext() {
                     report.entries.append(entry)
                     progress.update("\(work): \(report.entries.count) done")
                 }
@@ -69,7 +69,7 @@ package struct ImportCommands: AsyncParsableCommand {
                 throw error
             }
             show(report)
-            if !report.isWhole { throw ExitCode.failure }
+            if !report.isInSync { throw ExitCode.failure }
         }
 
         private func show(_ report: ImportReport) { FileHandles.print(format == .json ? JSONText.line(report) : report.text) }
@@ -97,7 +97,8 @@ package struct ImportCommands: AsyncParsableCommand {
         var parameters = false
         @OptionGroup var target: Target
 
-        /// AWS has a host for each service, and the wrong one answers with an error that does not say so.
+        /// AWS has a separate host for each service, and the wrong one returns an error that does not explain the
+        /// mistake.
         func validate() throws {
             guard fromEndpointUrl.contains(".amazonaws.com") else { return }
             if !parameters, fromEndpointUrl.hasPrefix("https://ssm.") { throw ValidationError("that source has parameters; add --parameters") }
@@ -107,15 +108,15 @@ package struct ImportCommands: AsyncParsableCommand {
         }
 
         func run() async throws {
-            let endpoint = try Given(text: fromEndpointUrl, origin: "--from-endpoint-url").read(APIEndpoint.read)
-            let region = try Given(text: fromRegion, origin: "--from-region").read(ClientSettings.region)
-            let identity = try ClientIdentity(ClientSource(flags: ["profile": fromProfile], variable: Variables.text))
+            let endpoint = try RawSetting(text: fromEndpointUrl, origin: "--from-endpoint-url").parse(APIEndpoint.parse)
+            let region = try RawSetting(text: fromRegion, origin: "--from-region").parse(ClientSettings.region)
+            let identity = try ClientIdentity(ClientSettingsSource(flags: ["profile": fromProfile], variable: EnvironmentVariables.text))
             let settings = ClientSettings(endpoint: endpoint, region: region, authoritiesFile: fromCaBundle, identity: identity)
             let credentials = try await RenewingCredentials(settings)
             let tls = ClientTLS(authorities: fromCaBundle, advice: "give its authority with --from-ca-bundle")
-            let source = SecretsClient(SteadyConnection(endpoint: endpoint, tls: tls), region: region, credentials: credentials)
-            if parameters { return try await target.take(parameters: ParameterSource(source)) }
-            try await target.take(AWSSource(source, takesHistory: history))
+            let source = SecretsClient(RetryingConnection(endpoint: endpoint, tls: tls), region: region, credentials: credentials)
+            if parameters { return try await target.importAll(parameters: ParameterSource(source)) }
+            try await target.importAll(AWSSource(source, includesHistory: history))
         }
     }
 
@@ -147,33 +148,33 @@ package struct ImportCommands: AsyncParsableCommand {
 
         func run() async throws {
             guard
-                let address = fromAddress.map({ Given(text: $0, origin: "--from-address") })
-                    ?? Variables.text("VAULT_ADDR").map({ Given(text: $0, origin: "VAULT_ADDR") })
-            else { throw CommandFailure(description: "no Vault to ask: give --from-address, or VAULT_ADDR") }
+                let address = fromAddress.map({ RawSetting(text: $0, origin: "--from-address") })
+                    ?? EnvironmentVariables.text("VAULT_ADDR").map({ RawSetting(text: $0, origin: "VAULT_ADDR") })
+            else { throw CommandFailure(description: "no Vault address: give --from-address, or VAULT_ADDR") }
             guard !address.text.trimmed.lowercased().hasPrefix("http://") else {
                 throw CommandFailure(description: "'\(address.text)' (\(address.origin)) is without TLS, over which no secret is read; give https://")
             }
             let vault = VaultClient(
-                at: try address.read(VaultAddress.read), tls: try VaultClient.tls(authorities: fromCaBundle, variable: Variables.text),
-                token: try Self.token(), namespace: fromNamespace ?? Variables.text("VAULT_NAMESPACE"))
-            try await target.take(VaultSource(vault, mount: Self.path(mount), folder: Self.path(folder), prefix: prefix, takesHistory: history))
+                at: try address.parse(VaultAddress.read), tls: try VaultClient.tls(authorities: fromCaBundle, variable: EnvironmentVariables.text),
+                token: try Self.token(), namespace: fromNamespace ?? EnvironmentVariables.text("VAULT_NAMESPACE"))
+            try await target.importAll(VaultSource(vault, mount: Self.path(mount), folder: Self.path(folder), prefix: prefix, includesHistory: history))
         }
 
         private static func token() throws -> String {
-            if let token = Variables.text("VAULT_TOKEN") { return try Given(text: token, origin: "VAULT_TOKEN").readToken() }
-            guard let home = Variables.text("HOME"), PrivateFile.exists(home + "/.vault-token") else {
+            if let token = EnvironmentVariables.text("VAULT_TOKEN") { return try RawSetting(text: token, origin: "VAULT_TOKEN").readToken() }
+            guard let home = EnvironmentVariables.text("HOME"), PrivateFile.exists(home + "/.vault-token") else {
                 throw CommandFailure(description: "no token for Vault: set VAULT_TOKEN, or run 'vault login'")
             }
             let path = home + "/.vault-token"
             let text = try PrivateFile.readText(path).withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
-            return try Given(text: text, origin: path).readToken()
+            return try RawSetting(text: text, origin: path).readToken()
         }
 
-        /// People write slashes around paths, or leave them out.
+        /// Normalizes a path, which users write with or without surrounding slashes.
         private static func path(_ text: String) -> String { text.split(separator: "/").joined(separator: "/") }
     }
 
-    /// A file of secrets.
+    /// The options for importing from a file.
     struct File: ParsableArguments {
         @Argument(help: ArgumentHelp("The file, or '-' for standard input.", valueName: "file"))
         var path: String
@@ -204,8 +205,8 @@ package struct ImportCommands: AsyncParsableCommand {
 
         func run() async throws {
             let entries = EnvironmentReader.read(try file.read(as: .env), dialect: dialect, allowsEncrypted: file.allowEncrypted)
-            for warning in entries.compactMap(\.warning) { FileHandles.say("Warning: " + warning) }
-            try await target.take(ImportedFile(entries.map { ImportItem($0, prefix: file.prefix, allowsEncrypted: file.allowEncrypted) }))
+            for warning in entries.compactMap(\.warning) { FileHandles.printToStandardError("Warning: " + warning) }
+            try await target.importAll(ImportedFile(entries.map { ImportItem($0, prefix: file.prefix, allowsEncrypted: file.allowEncrypted) }))
         }
     }
 
@@ -225,18 +226,18 @@ package struct ImportCommands: AsyncParsableCommand {
         func run() async throws {
             let text = try file.read(as: .json)
             let items: [ImportItem]
-            do throws(Objection) { items = try JSONSecrets.read(text, prefix: file.prefix, allowsEncrypted: file.allowEncrypted) } catch {
+            do throws(InvalidValue) { items = try JSONSecrets.read(text, prefix: file.prefix, allowsEncrypted: file.allowEncrypted) } catch {
                 throw ImportFile.refusal(error.reason, file.path)
             }
-            try await target.take(ImportedFile(items))
+            try await target.importAll(ImportedFile(items))
         }
     }
 }
 
 extension EnvironmentDialect: ExpressibleByArgument {}
 
-extension Given {
-    /// The text is secret: no message shows it.
+extension RawSetting {
+    /// Validates a token. The text is secret, so errors never quote it.
     fileprivate func readToken() throws(CommandFailure) -> String {
         let token = text.trimmed
         guard token.isVisibleASCII else { throw CommandFailure(description: "\(origin) holds no token") }

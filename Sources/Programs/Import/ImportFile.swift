@@ -2,7 +2,7 @@ internal import CommandLine
 internal import Crypto
 internal import Glibc
 
-/// Reads a text with secrets that somebody exported. Who else may read it is not asked: it is not ours.
+/// Reads an exported file of secrets. Its permissions are not checked, since Conclave does not own the file.
 enum ImportFile {
     enum Format { case env, json }
 
@@ -13,10 +13,10 @@ enum ImportFile {
     /// - Throws: ``CommandFailure`` with the path and the reason.
     static func read(_ path: String, format: Format, allowsEncrypted: Bool) throws(CommandFailure) -> SecretBytes {
         let content = try content(of: path)
-        let text = TextForm.utf8(content)
-        // git-crypt's mark begins with a zero, as UTF-16 does.
+        let text = TextEncoding.utf8(content)
+        // Check both the raw and the converted content: git-crypt's marker begins with a zero byte, as UTF-16 does.
         for bytes in [content, text ?? content] where !allowsEncrypted {
-            let objection = bytes.withUnsafeBytes { EncryptedText.objection(toFile: $0, format: format) }
+            let objection = bytes.withUnsafeBytes { EncryptedText.encryptionError(forFile: $0, format: format) }
             if let objection { throw refusal(objection.reason, path) }
         }
         guard let text else { throw refusal("is not UTF-8 text; save it as UTF-8", path) }
@@ -35,24 +35,24 @@ enum ImportFile {
 
     private static func content(of path: String) throws(CommandFailure) -> SecretBytes {
         var descriptor = open(path == "-" ? "/dev/stdin" : path, O_RDONLY | O_CLOEXEC)
-        // A socket, or another user's pipe, cannot be opened again.
+        // A socket, or another user's pipe, cannot be reopened.
         if descriptor < 0, path == "-" { descriptor = dup(STDIN_FILENO) }
         guard descriptor >= 0 else { throw failure("cannot open", path) }
         defer { close(descriptor) }
         var count = 0
-        var isBroken = false
-        let space = SecretBytes(count: byteCountMax + 1) { space in
-            while count < space.count {
-                let taken = Glibc.read(descriptor, space.baseAddress?.advanced(by: count), space.count - count)
-                if taken < 0 && errno == EINTR { continue }
-                isBroken = taken < 0
-                guard taken > 0 else { return }
-                count += taken
+        var hasFailed = false
+        let buffer = SecretBytes(count: byteCountMax + 1) { buffer in
+            while count < buffer.count {
+                let readCount = Glibc.read(descriptor, buffer.baseAddress?.advanced(by: count), buffer.count - count)
+                if readCount < 0 && errno == EINTR { continue }
+                hasFailed = readCount < 0
+                guard readCount > 0 else { return }
+                count += readCount
             }
         }
-        guard !isBroken else { throw failure("cannot read", path) }
+        guard !hasFailed else { throw failure("cannot read", path) }
         guard count <= byteCountMax else { throw refusal("is larger than \(byteCountMax) bytes; import it in parts", path) }
-        return space.withUnsafeBytes { SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0[..<count])) }
+        return buffer.withUnsafeBytes { SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0[..<count])) }
     }
 
     private static func failure(_ what: String, _ path: String) -> CommandFailure {
@@ -61,6 +61,6 @@ enum ImportFile {
 }
 
 extension UnsafeRawBufferPointer {
-    /// The number of the line in which a byte stands.
+    /// Returns the number of the line that contains the byte at `position`.
     func line(at position: Int) -> Int { self[..<Swift.min(position, count)].reduce(1) { $0 + ($1 == UInt8(ascii: "\n") ? 1 : 0) } }
 }

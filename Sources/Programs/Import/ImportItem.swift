@@ -2,25 +2,26 @@ internal import AWSClient
 internal import CommandLine
 internal import Crypto
 
-/// A secret on its way into the cluster.
+/// A secret as read from the source.
 struct ImportedSecret {
     struct Version {
-        /// Nil where the source has no such thing; the cluster then gives it a new one.
+        /// Nil if the source has no version IDs; the version then gets a new one.
         var id: String?
         var labels: [String]
-        var value: SecretValue
+        var value: FetchedSecretValue
     }
 
     var description: String?
     var tags: [(key: String, value: String)] = []
-    /// Each has a label.
+    /// The versions that have labels.
     var versions: [Version]
-    /// Those without one, the oldest first. Each has an id.
+    /// The versions without labels, oldest first. Each has an ID.
     var history: [Version] = []
-    /// Whether the source has no label for the version before the current one, which is then the last of ``history``.
+    /// Whether the source has no label for the previous version, which is then the last element of ``history``.
     var impliesPrevious = false
 
-    /// For a secret that the cluster lacks. One that it has keeps its own AWSPREVIOUS, to which its users would roll back.
+    /// This secret with AWSPREVIOUS on its implied previous version. Only for secrets that are new to the cluster: an
+    /// existing secret keeps its own AWSPREVIOUS, to which its users would roll back.
     var withImpliedPrevious: ImportedSecret {
         var secret = self
         if impliesPrevious, let last = secret.history.popLast() {
@@ -29,44 +30,46 @@ struct ImportedSecret {
         return secret
     }
 
-    /// A secret has 100 versions at most, and drops none on its first day: room stays for new ones.
+    /// A secret has at most 100 versions and drops none that is less than a day old, so this limit leaves room for new
+    /// ones.
     static let historyMax = 50
 }
 
-/// What a source has under one name: a secret, or the reason why it is none.
+/// One name in the source: either a secret, or the reason why it cannot be imported.
 struct ImportItem {
     let name: String
-    let secret: Result<ImportedSecret, Objection>
+    let secret: Result<ImportedSecret, InvalidValue>
 
-    init(name: String, _ secret: Result<ImportedSecret, Objection>) {
+    init(name: String, _ secret: Result<ImportedSecret, InvalidValue>) {
         self.name = name
         self.secret = secret
     }
 
-    /// Of a source that knows one value for each name.
-    init(name: String, value: Result<SecretValue, Objection>) {
+    /// For sources that have a single value per name.
+    init(name: String, value: Result<FetchedSecretValue, InvalidValue>) {
         self.init(name: name, value.map { ImportedSecret(versions: [.init(labels: [VersionPlan.currentLabel], value: $0)]) })
     }
 }
 
 extension ImportItem {
-    /// - Parameter prefix: What the names of the secrets begin with.
+    /// - Parameter prefix: The prefix for the secret's name.
     init(_ entry: EnvironmentReader.Entry, prefix: String, allowsEncrypted: Bool) {
-        let value = entry.value.flatMap { bytes -> Result<SecretValue, Objection> in
-            if !allowsEncrypted, let objection = bytes.withUnsafeBytes(EncryptedText.objection(toValue:)) { return .failure(objection) }
-            return .success(SecretValue(isText: true, bytes: bytes))
+        let value = entry.value.flatMap { bytes -> Result<FetchedSecretValue, InvalidValue> in
+            if !allowsEncrypted, let objection = bytes.withUnsafeBytes(EncryptedText.encryptionError(forValue:)) { return .failure(objection) }
+            return .success(FetchedSecretValue(isText: true, bytes: bytes))
         }
         self.init(name: entry.name.map { prefix + $0 } ?? "line \(entry.line)", value: value)
     }
 }
 
-/// Where secrets come from, one after the other: all of them together may be too many for the memory.
+/// Yields secrets one at a time, since all of them together may not fit in memory.
 protocol ImportSource {
     /// - Returns: Nil at the end.
-    /// - Throws: ``ClientFailure`` when the rest cannot be read, either.
+    /// - Throws: ``ClientFailure`` if the remaining secrets cannot be read either.
     mutating func next() async throws(ClientFailure) -> ImportItem?
 
-    /// Before the first secret. A source that is slow to read can then begin with what the cluster lacks.
+    /// Called before the first secret, so that a slow source can start with the secrets that the cluster does not have
+    /// yet.
     mutating func prepare(for cluster: SecretsClient)
 }
 
@@ -74,7 +77,7 @@ extension ImportSource {
     mutating func prepare(for cluster: SecretsClient) {}
 }
 
-/// The secrets of a file.
+/// An import source for the secrets read from a file.
 struct ImportedFile: ImportSource {
     private var items: IndexingIterator<[ImportItem]>
 

@@ -1,12 +1,12 @@
 internal import CommandLine
 
-/// What became of each secret or parameter. Holds names and reasons, never a value.
+/// The result for each secret or parameter. Contains names and reasons, never values.
 struct ImportReport: Encodable {
     enum Result: String, Encodable, CaseIterable {
         case created, completed, overwritten, equal, different, refused
 
-        /// Whether the cluster now has what the source has.
-        var isWhole: Bool { self != .different && self != .refused }
+        /// Whether the cluster now matches the source.
+        var isInSync: Bool { self != .different && self != .refused }
     }
 
     struct Entry: Encodable {
@@ -27,7 +27,7 @@ struct ImportReport: Encodable {
         try container.encode(entries, forKey: isOfParameters ? .parameters : .secrets)
     }
 
-    var isWhole: Bool { entries.allSatisfy(\.result.isWhole) }
+    var isInSync: Bool { entries.allSatisfy(\.result.isInSync) }
 
     var text: String {
         let lines = entries.map { entry in
@@ -37,8 +37,8 @@ struct ImportReport: Encodable {
             let count = entries.count(where: { $0.result == result })
             return count == 0 ? nil : "\(count) \(result.rawValue)"
         }
-        let sum = counts.isEmpty ? "There is nothing to import." : counts.joined(separator: ", ") + "."
-        return lines.joined() + (dryRun ? "Dry run, nothing is written. It would be: " : "") + sum + "\n"
+        let summary = counts.isEmpty ? "There is nothing to import." : counts.joined(separator: ", ") + "."
+        return lines.joined() + (dryRun ? "Dry run, nothing is written. It would be: " : "") + summary + "\n"
     }
 }
 

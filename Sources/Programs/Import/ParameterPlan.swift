@@ -1,28 +1,31 @@
-/// The writes and labels that give the cluster what the source has of one parameter.
+/// The writes and labels that make one parameter in the cluster match the source.
 ///
-/// The cluster numbers versions itself, so a history is replayed from its oldest version on. A reference like `NAME:120` then keeps its meaning.
+/// The cluster assigns version numbers itself, so the history is replayed from its oldest version. A reference like
+/// `NAME:120` then keeps its meaning.
 struct ParameterPlan {
-    /// The source keeps 100 versions. Copies of the oldest use up the numbers before those, and the later writes push the copies out again.
-    /// Beyond this many, the history is numbered from 1 instead.
-    static let copiesMax = 1_000
+    /// The maximum number of padding versions. The source keeps only 100 versions, so copies of the oldest use up the
+    /// earlier numbers, and later writes evict the copies again. If more would be needed, the history is renumbered
+    /// from 1 instead.
+    static let paddingVersionsMax = 1_000
 
-    /// In order, each with the number that it will get.
-    private(set) var writes: [ParameterVersion] = []
-    /// The labels to attach, by the number of a version that the cluster has or will get.
+    /// The versions to write, in order, each with the number that it will get.
+    private(set) var writes: [ImportedParameterVersion] = []
+    /// The labels to attach, keyed by the number of an existing or planned version.
     private(set) var labels: [Int: [String]] = [:]
-    /// What would be overwritten: "newest version", and labels.
+    /// Describes what would be overwritten: "newest version", and labels.
     private(set) var conflicts: [String] = []
-    /// What the versions' numbers are lower by than in the source. Nil where the cluster has a history of its own.
+    /// How much lower the version numbers are than in the source. Nil if the cluster's history has diverged from the
+    /// source's.
     private(set) var offset: Int?
 
     var isEmpty: Bool { writes.isEmpty && labels.isEmpty }
 
     /// - Parameters:
-    ///   - source: The history there, the oldest first.
+    ///   - source: The history in the source, oldest first.
     ///   - known: The history in the cluster; empty for a new parameter.
-    init(source: [ParameterVersion], known: [ParameterVersion]) {
+    init(source: [ImportedParameterVersion], known: [ImportedParameterVersion]) {
         guard let oldest = source.first, let newest = source.last else { return }
-        let offset = oldest.number - 1 > Self.copiesMax ? oldest.number - 1 : 0
+        let offset = oldest.number - 1 > Self.paddingVersionsMax ? oldest.number - 1 : 0
         let replay = (Array(repeating: oldest, count: oldest.number - 1 - offset) + source).enumerated().map { $1.numbered($0 + 1) }
         let firstReal = replay.count - source.count + 1
         let reached = known.last?.number ?? 0
@@ -34,29 +37,29 @@ struct ParameterPlan {
             conflicts = ["newest version"]
         }
 
-        for version in replay.suffix(source.count) { place(labelsOf: version, known: known, isNewest: version.number == replay.count) }
+        for version in replay.suffix(source.count) { planLabels(labelsOf: version, known: known, isNewest: version.number == replay.count) }
         if self.offset == nil, (writes.last ?? known.last)?.hasContent(of: newest) != true { append(newest, after: known) }
     }
 
-    private mutating func place(labelsOf version: ParameterVersion, known: [ParameterVersion], isNewest: Bool) {
+    private mutating func planLabels(labelsOf version: ImportedParameterVersion, known: [ImportedParameterVersion], isNewest: Bool) {
         for label in version.labels {
             let holder = known.first { $0.labels.contains(label) }
             if holder?.hasContent(of: version) == true { continue }
             let number = offset != nil ? version.number : (known + writes).last { $0.hasContent(of: version) }?.number
-            // An old value that is written again is the newest for a moment.
+            // Rewriting an old value briefly makes it the newest, so that counts as a conflict too.
             if holder != nil || number == nil && !isNewest { conflicts.append("label \(label)") }
             if number == nil { append(version, after: known) }
             labels[number ?? writes[writes.count - 1].number, default: []].append(label)
         }
     }
 
-    private mutating func append(_ version: ParameterVersion, after known: [ParameterVersion]) {
+    private mutating func append(_ version: ImportedParameterVersion, after known: [ImportedParameterVersion]) {
         writes.append(version.numbered(((writes.last ?? known.last)?.number ?? 0) + 1))
     }
 }
 
-extension ParameterVersion {
-    fileprivate func numbered(_ number: Int) -> ParameterVersion {
+extension ImportedParameterVersion {
+    fileprivate func numbered(_ number: Int) -> ImportedParameterVersion {
         var version = self
         version.number = number
         return version

@@ -3,32 +3,32 @@ internal import CommandLine
 internal import JSON
 
 /// A version in the history of a parameter.
-struct ParameterVersion {
+struct ImportedParameterVersion {
     var number: Int
     let type: String
-    let value: SecretValue
+    let value: FetchedSecretValue
     var labels: [String] = []
     var description: String?
     var pattern: String?
     var dataType: String?
     var hasPolicies = false
 
-    func hasContent(of other: ParameterVersion) -> Bool { type == other.type && value == other.value }
+    func hasContent(of other: ImportedParameterVersion) -> Bool { type == other.type && value == other.value }
 }
 
-/// A parameter on its way into the cluster.
+/// A parameter as read from the source.
 struct ImportedParameter {
-    /// The oldest first; never empty.
-    let versions: [ParameterVersion]
+    /// The versions, oldest first; never empty.
+    let versions: [ImportedParameterVersion]
     let tags: [(key: String, value: String)]
     let isAdvanced: Bool
-    /// Each is a JSON object.
+    /// The parameter's policies, each a JSON object.
     let policies: [String]
 }
 
-/// The parameters of an account in AWS, or in another cluster.
+/// Reads the parameters of an account in AWS, or in another cluster.
 struct ParameterSource {
-    /// So few that a page fits into an answer, however long values and policies are.
+    /// Small enough that a page fits into one response, however long values and policies are.
     fileprivate static let pageSize: Int64 = 10
 
     private var client: SecretsClient
@@ -39,18 +39,18 @@ struct ParameterSource {
     init(_ client: SecretsClient) { self.client = client }
 
     /// - Returns: Nil at the end.
-    /// - Throws: ``ClientFailure`` when the rest cannot be read, either.
-    mutating func next() async throws(ClientFailure) -> (name: String, parameter: Result<ImportedParameter, Objection>)? {
+    /// - Throws: ``ClientFailure`` if the remaining parameters cannot be read either.
+    mutating func next() async throws(ClientFailure) -> (name: String, parameter: Result<ImportedParameter, InvalidValue>)? {
         while page.isEmpty {
             if isLastPage { return nil }
-            try await turnPage()
+            try await fetchNextPage()
         }
         let metadata = page.removeFirst()
         guard let name = metadata["Name"]?.text else { throw ClientFailure("\(client.url) lists a parameter without a name") }
         return (name, try await read(name, metadata))
     }
 
-    private mutating func turnPage() async throws(ClientFailure) {
+    private mutating func fetchNextPage() async throws(ClientFailure) {
         let token = pageToken
         let answer = try await client.call("DescribeParameters", of: ParameterEntry.service) { json in
             json.member("MaxResults", Self.pageSize)
@@ -64,15 +64,15 @@ struct ParameterSource {
         isLastPage = pageToken == nil
     }
 
-    private mutating func read(_ name: String, _ metadata: JSONValue) async throws(ClientFailure) -> Result<ImportedParameter, Objection> {
+    private mutating func read(_ name: String, _ metadata: JSONValue) async throws(ClientFailure) -> Result<ImportedParameter, InvalidValue> {
         let (versions, refusal) = try await client.history(ofParameter: name)
-        if let refusal { return .failure(Objection("cannot be read there: \(refusal.refusal)")) }
-        guard !versions.isEmpty else { return .failure(Objection("has no version there")) }
+        if let refusal { return .failure(InvalidValue("cannot be read there: \(refusal.refusal)")) }
+        guard !versions.isEmpty else { return .failure(InvalidValue("has no version there")) }
         let tags = try await client.call("ListTagsForResource", of: ParameterEntry.service) { json in
             json.member("ResourceType", "Parameter")
             json.member("ResourceId", name)
         }
-        guard tags.status == 200 else { return .failure(Objection("has tags that cannot be read there: \(tags.refusal)")) }
+        guard tags.status == 200 else { return .failure(InvalidValue("has tags that cannot be read there: \(tags.refusal)")) }
         return .success(
             ImportedParameter(
                 versions: versions, tags: AWSSource.tags(tags.members?["TagList"]), isAdvanced: metadata["Tier"]?.text == "Advanced",
@@ -81,9 +81,9 @@ struct ParameterSource {
 }
 
 extension SecretsClient {
-    /// - Returns: All versions, decrypted, the oldest first; or none, and the answer that has refused them.
-    mutating func history(ofParameter name: String) async throws(ClientFailure) -> (versions: [ParameterVersion], refusal: SecretsAnswer?) {
-        var versions: [ParameterVersion] = []
+    /// - Returns: All versions, decrypted and oldest first; or no versions and the error response.
+    mutating func history(ofParameter name: String) async throws(ClientFailure) -> (versions: [ImportedParameterVersion], refusal: SecretsAnswer?) {
+        var versions: [ImportedParameterVersion] = []
         var token: String?
         repeat {
             let answer = try await call("GetParameterHistory", of: ParameterEntry.service) { json in
@@ -96,7 +96,7 @@ extension SecretsClient {
             for json in answer.members?.list("Parameters") ?? [] {
                 guard let entry = ParameterEntry(json) else { throw ClientFailure("\(url) gives a version of '\(name.asOneLine)' without a value") }
                 versions.append(
-                    ParameterVersion(
+                    ImportedParameterVersion(
                         number: entry.version, type: entry.type, value: entry.value, labels: json.list("Labels").compactMap(\.text),
                         description: json["Description"]?.text, pattern: json["AllowedPattern"]?.text, dataType: json["DataType"]?.text,
                         hasPolicies: !json.list("Policies").isEmpty))

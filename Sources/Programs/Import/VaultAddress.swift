@@ -2,26 +2,27 @@ internal import AWSClient
 internal import CommandLine
 internal import Encodings
 
-/// Where Vault's API is: `https://HOST[:PORT][/PATH]`.
+/// The base URL of Vault's API: `https://HOST[:PORT][/PATH]`.
 struct VaultAddress: Equatable {
     let endpoint: APIEndpoint
-    /// What stands before `/v1`, percent-encoded: empty, or beginning with a slash.
+    /// The percent-encoded path before `/v1`: empty, or beginning with a slash.
     let path: String
 
     var url: String { endpoint.url + path }
 
-    static func read(_ text: String) throws(Objection) -> VaultAddress {
+    static func read(_ text: String) throws(InvalidValue) -> VaultAddress {
         let text = text.trimmed
         let end = text.dropFirst("https://".count).firstIndex(of: "/") ?? text.endIndex
-        guard text.isVisibleASCII, !text.contains(where: { $0 == "?" || $0 == "#" }), let endpoint = try? APIEndpoint.read(String(text[..<end]))
-        else { throw Objection("is not an address like https://vault.example.org:8200") }
+        guard text.isVisibleASCII, !text.contains(where: { $0 == "?" || $0 == "#" }), let endpoint = try? APIEndpoint.parse(String(text[..<end]))
+        else { throw InvalidValue("is not an address like https://vault.example.org:8200") }
         return VaultAddress(endpoint: endpoint, path: text[end...].split(separator: "/").map { "/\($0)" }.joined())
     }
 
-    /// Where a redirect says that the API is. Nil if it leads to another path of the API than `resource`: that is another secret.
+    /// Returns the API address that a redirect points to; nil if it points to an API path other than `resource`, which
+    /// would be a different secret.
     ///
-    /// - Parameter resource: The path that was asked for, from `/v1` on.
-    /// - Throws: ``ClientFailure`` for a place to which the token must not go.
+    /// - Parameter resource: The requested path, starting at `/v1`.
+    /// - Throws: ``ClientFailure`` for a location to which the token must not be sent.
     func redirected(to location: String, for resource: String) throws(ClientFailure) -> VaultAddress? {
         var text = String(location.prefix { $0 != "?" && $0 != "#" })
         if text.hasPrefix("/") { text = (text.hasPrefix("//") ? "https:" : endpoint.url) + text }
@@ -30,11 +31,11 @@ struct VaultAddress: Equatable {
                 "\(url) redirects to '\(text.prefix(200))', and the token goes only to https:// addresses; check Vault's api_addr, "
                     + "or give the address of the active node")
         }
-        // Vault encodes fewer characters than we do.
-        let (given, asked) = (whole.path.split(separator: "/"), resource.split(separator: "/"))
-        guard given.suffix(asked.count).map(\.percentDecoded) == asked.map(\.percentDecoded) else { return nil }
-        let moved = VaultAddress(endpoint: whole.endpoint, path: given.dropLast(asked.count).map { "/\($0)" }.joined())
-        // So Vault answers a path with two slashes in a row.
+        // Compare decoded segments, since Vault percent-encodes fewer characters than this client.
+        let (given, requested) = (whole.path.split(separator: "/"), resource.split(separator: "/"))
+        guard given.suffix(requested.count).map(\.percentDecoded) == requested.map(\.percentDecoded) else { return nil }
+        let moved = VaultAddress(endpoint: whole.endpoint, path: given.dropLast(requested.count).map { "/\($0)" }.joined())
+        // Vault responds to a path with consecutive slashes by redirecting to the same server.
         return moved == self && resource.contains("//") ? nil : moved
     }
 }

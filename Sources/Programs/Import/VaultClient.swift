@@ -6,16 +6,16 @@ internal import JSON
 
 /// Reads from the HTTP API of Vault or OpenBao with one token.
 struct VaultClient {
-    /// A listing of some hundred thousand keys fits.
+    /// Large enough for a listing of a few hundred thousand keys.
     private static let answerMebibytesMax = 16
     private static let redirectsMax = 5
-    private static let redirects: Set<Int> = [301, 302, 303, 307, 308]
+    private static let redirectStatuses: Set<Int> = [301, 302, 303, 307, 308]
 
     let address: VaultAddress
     private let tls: ClientTLS
     private let headers: [(name: String, value: String)]
-    /// By URL: to the address, and to where it redirects.
-    private var connections: [String: SteadyConnection] = [:]
+    /// Connections to the configured address and to redirect targets, keyed by URL.
+    private var connections: [String: RetryingConnection] = [:]
 
     init(at address: VaultAddress, tls: ClientTLS, token: String, namespace: String?) {
         self.address = address
@@ -25,7 +25,7 @@ struct VaultClient {
         self.headers = headers
     }
 
-    /// By the variables of Vault's own program.
+    /// Builds the TLS settings from the environment variables of the Vault CLI.
     static func tls(authorities: String?, variable: (String) -> String?) throws(CommandFailure) -> ClientTLS {
         var tls = ClientTLS(
             authorities: authorities ?? variable("VAULT_CACERT") ?? variable("VAULT_CAPATH"),
@@ -38,35 +38,36 @@ struct VaultClient {
         return tls
     }
 
-    /// Each request begins at the given address, as in Vault's program: the active node may have changed.
+    /// Sends a GET and follows redirects. As in the Vault CLI, each request starts at the configured address, since the
+    /// active node may have changed.
     ///
-    /// - Parameter path: Below `/v1/`, not encoded.
-    /// - Throws: ``ClientFailure`` when other paths cannot be read, either.
+    /// - Parameter path: The unencoded path below `/v1/`.
+    /// - Throws: ``ClientFailure`` for errors that would affect other paths too.
     mutating func get(_ path: String, query: String = "") async throws(ClientFailure) -> VaultAnswer {
         let segments = path.split(separator: "/", omittingEmptySubsequences: false)
         let resource = "/v1/" + segments.map(\.percentEncoded).joined(separator: "/")
-        var place = address
+        var target = address
         for _ in 0...Self.redirectsMax {
-            let answer: ClusterAnswer
-            do throws(ClientFailure) { answer = try await ask(place.endpoint, place.path + resource + query) } catch {
+            let answer: ClientResponse
+            do throws(ClientFailure) { answer = try await send(target.endpoint, target.path + resource + query) } catch {
                 guard error.isTooLong else { throw error }
                 return VaultAnswer(unusable: "the answer is larger than \(Self.answerMebibytesMax) MiB")
             }
-            guard Self.redirects.contains(answer.status), let location = answer.location else { return VaultAnswer(answer) }
-            guard let next = try place.redirected(to: location, for: resource) else {
+            guard Self.redirectStatuses.contains(answer.status), let location = answer.location else { return VaultAnswer(answer) }
+            guard let next = try target.redirected(to: location, for: resource) else {
                 return VaultAnswer(unusable: "the request is redirected to another path")
             }
-            place = next
+            target = next
         }
         throw ClientFailure(
-            "\(address.url) redirects more than \(Self.redirectsMax) times, last to \(place.url); give the address of the active node")
+            "\(address.url) redirects more than \(Self.redirectsMax) times, last to \(target.url); give the address of the active node")
     }
 
-    private mutating func ask(_ endpoint: APIEndpoint, _ uri: String) async throws(ClientFailure) -> ClusterAnswer {
+    private mutating func send(_ endpoint: APIEndpoint, _ uri: String) async throws(ClientFailure) -> ClientResponse {
         let headers = [(name: "host", value: endpoint.hostHeader)] + self.headers
-        var steady = connections[endpoint.url] ?? SteadyConnection(endpoint: endpoint, tls: tls, answerByteCountMax: Self.answerMebibytesMax << 20)
+        var steady = connections[endpoint.url] ?? RetryingConnection(endpoint: endpoint, tls: tls, answerByteCountMax: Self.answerMebibytesMax << 20)
         defer { connections[endpoint.url] = steady }
-        return try await steady.ask { connection async throws(ClientFailure) -> SteadyConnection.Outcome<ClusterAnswer> in
+        return try await steady.send { connection async throws(ClientFailure) -> RetryingConnection.Outcome<ClientResponse> in
             let answer = try await connection.get(uri, headers: headers)
             if answer.status == 429 { return .rateLimited(retryAfter: answer.retryAfter) }
             // 412: a replica has not caught up yet.
@@ -78,20 +79,20 @@ struct VaultClient {
     }
 }
 
-/// What Vault answers. Every string in it is read as a secret.
+/// A response from Vault. Every string in it is parsed as a secret.
 struct VaultAnswer {
     private let status: Int?
     private var members: JSONValue?
-    /// Why there are no members.
-    private var fault: String?
+    /// The reason that the response could not be parsed or used.
+    private var failureReason: String?
 
-    init(_ answer: ClusterAnswer) {
+    init(_ answer: ClientResponse) {
         status = answer.status
         var limits = JSONLimits()
         (limits.values, limits.depth, limits.numberBytes) = (1_000_000, 100, 65_536)
         do throws(JSONError) { members = try JSONReader.readSecret(answer.body.bytes, limits: limits) } catch {
             guard answer.status == 200 else { return }
-            fault =
+            failureReason =
                 limits.sentence(for: error).map { "t" + $0.dropFirst().dropLast() }
                 ?? "the answer is not valid JSON (\(error.reason.rawValue)); is the address that of Vault's API?"
         }
@@ -99,13 +100,14 @@ struct VaultAnswer {
 
     init(unusable reason: String) {
         status = nil
-        fault = reason
+        failureReason = reason
     }
 
-    /// Of a success.
+    /// The `data` member of a successful response.
     var data: JSONValue? { status == 200 ? members?["data"] : nil }
 
-    /// Whether Vault itself has nothing there. A proxy before it, or a path without an engine, has other words with that status.
+    /// Whether Vault itself reports that nothing is at the path. A 404 from a proxy, or for a path without an engine,
+    /// has a different body.
     var isAbsent: Bool {
         guard status == 404 else { return false }
         if case .array(let errors)? = members?["errors"] { return errors.isEmpty }
@@ -113,17 +115,17 @@ struct VaultAnswer {
     }
 
     var refusal: String {
-        guard case .array(let errors)? = members?["errors"], !errors.isEmpty else { return fault ?? "status \(status ?? 0)" }
+        guard case .array(let errors)? = members?["errors"], !errors.isEmpty else { return failureReason ?? "status \(status ?? 0)" }
         return errors.compactMap(\.plainText).joined(separator: "; ").split(whereSeparator: \.isWhitespace).joined(separator: " ")
     }
 
-    /// Whether there is nothing at the path, or nothing that the token may know of.
+    /// Whether nothing is at the path, or the token is not allowed to see it.
     var isAbsentOrDenied: Bool { status == 404 || isDenied }
     var isDenied: Bool { status == 403 }
 }
 
 extension JSONValue {
-    /// A string that was read as a secret and is none.
+    /// Reveals a string that was parsed as a secret but is not one.
     var plainText: String? {
         if case .secret(let text) = self { text.revealed } else { nil }
     }

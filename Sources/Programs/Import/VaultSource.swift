@@ -2,10 +2,11 @@ internal import AWSClient
 internal import CommandLine
 internal import JSON
 
-/// The secrets of a KV engine of HashiCorp Vault or OpenBao: each version as the JSON of its keys and values.
+/// Reads the secrets of a KV engine of HashiCorp Vault or OpenBao. Each version becomes a JSON object of its keys and
+/// values.
 ///
-/// Those that the cluster has already come last. So a run that follows an interrupted one spends Vault's quota on the rest first, and needs no
-/// record of the earlier run.
+/// Secrets that the cluster already has are read last. A run that follows an interrupted one thus spends Vault's quota
+/// on the missing secrets first, and needs no record of the earlier run.
 struct VaultSource: ImportSource {
     private static let progressInterval = Swift.Duration.seconds(5)
 
@@ -13,92 +14,95 @@ struct VaultSource: ImportSource {
     private var cluster: SecretsClient?
     private let mount: String
     private let prefix: String
-    private let takesHistory: Bool
-    /// Where to begin; nil once that is done.
-    private var top: String?
-    /// Whether the engine is of version 2.
-    private var hasVersions = true
+    private let includesHistory: Bool
+    /// The path to start from; nil once the import has started.
+    private var startPath: String?
+    /// Whether the engine is KV version 2.
+    private var isKVVersion2 = true
     private var isVersionGuessed = true
-    /// What is still to be looked at; folders end with a slash.
+    /// The paths still to visit; folders end with a slash.
     private var paths: [String] = []
-    /// What the cluster has, and is compared at the end.
+    /// The paths that the cluster already has, which are compared at the end.
     private var postponed: ArraySlice<String> = []
     private var counts = (found: 0, read: 0, deleted: 0)
     private var nextProgress = ContinuousClock.now + VaultSource.progressInterval
 
     /// - Parameters:
     ///   - folder: A folder, a secret, or both; empty for the whole engine.
-    ///   - prefix: What the names of the secrets begin with.
-    init(_ vault: VaultClient, mount: String, folder: String, prefix: String, takesHistory: Bool) {
+    ///   - prefix: The prefix for the secrets' names.
+    init(_ vault: VaultClient, mount: String, folder: String, prefix: String, includesHistory: Bool) {
         self.vault = vault
         self.mount = mount
         self.prefix = prefix
-        self.takesHistory = takesHistory
-        top = folder
+        self.includesHistory = includesHistory
+        startPath = folder
     }
 
     mutating func prepare(for cluster: SecretsClient) { self.cluster = cluster }
 
     mutating func next() async throws(ClientFailure) -> ImportItem? {
-        if let folder = top {
-            top = nil
-            try await findVersion()
+        if let folder = startPath {
+            startPath = nil
+            try await detectEngineVersion()
             if let item = try await begin(at: folder) { return item }
         }
         while let path = paths.popLast() {
             showProgress()
             if path.hasSuffix("/") {
                 let listing = try await list(path)
-                // A folder that is absent was emptied meanwhile.
-                if !enter(path, listing), !listing.isAbsent { return refused(path, listing) }
+                // An absent folder was emptied in the meantime, which is not an error.
+                if !enqueue(path, listing), !listing.isAbsent { return refused(path, listing) }
             } else if try await clusterHas(path) {
                 postponed.append(path)
-            } else if let item = try await take(path, try await read(path)) {
+            } else if let item = try await makeItem(path, try await read(path)) {
                 return item
             }
         }
         while let path = postponed.popFirst() {
             showProgress()
-            if let item = try await take(path, try await read(path)) { return item }
+            if let item = try await makeItem(path, try await read(path)) { return item }
         }
-        if counts.deleted > 0 { FileHandles.say("Skipped \(counts.deleted) of \(counts.found) keys: Vault has no current version of them.") }
+        if counts.deleted > 0 { FileHandles.printToStandardError("Skipped \(counts.deleted) of \(counts.found) keys: Vault has no current version of them.") }
         return nil
     }
 
-    /// Asks as Vault's program does. Without an answer version 2 is tried: its paths do no harm in another engine.
-    private mutating func findVersion() async throws(ClientFailure) {
+    /// Detects the KV version as the Vault CLI does. If Vault does not say, version 2 is assumed, since its paths are
+    /// harmless in other engines.
+    private mutating func detectEngineVersion() async throws(ClientFailure) {
         guard let engine = try await vault.get("sys/internal/ui/mounts/\(mount)").data, let type = engine["type"]?.plainText else { return }
-        // A read in another engine may make credentials.
+        // Reading from another kind of engine may generate credentials.
         guard type == "kv" || type == "generic" else {
             throw ClientFailure("'\(mount)' is an engine of type \(type); give a KV engine with --mount, as 'vault secrets list' shows them")
         }
         isVersionGuessed = false
-        hasVersions = engine["options"]?["version"]?.plainText == "2"
-        guard hasVersions, let root = engine["path"]?.plainText, "\(mount)/" != root, "\(mount)/".hasPrefix(root) else { return }
+        isKVVersion2 = engine["options"]?["version"]?.plainText == "2"
+        guard isKVVersion2, let root = engine["path"]?.plainText, "\(mount)/" != root, "\(mount)/".hasPrefix(root) else { return }
         throw ClientFailure("'\(mount)' is a folder of an engine; give --mount \(root.dropLast()) --folder \(mount.dropFirst(root.count))")
     }
 
     private mutating func begin(at path: String) async throws(ClientFailure) -> ImportItem? {
         let folder = path.isEmpty ? "" : path + "/"
         let listing = try await list(folder)
-        let isFolder = enter(folder, listing)
+        let isFolder = enqueue(folder, listing)
         let secret = path.isEmpty ? nil : try await read(path)
-        // A token for `app/*` may not read `app`. That is worth a word only if `app` is no folder.
+        // A token for `app/*` may be denied `app` itself. Report that only if `app` is not a folder.
         if let secret, !secret.isAbsentOrDenied || (secret.isDenied && listing.isAbsent) {
             counts.found += 1
-            // It may be a folder, too, and the report must say why that is not known.
+            // The path may also be a folder; queue it so that the report says why it cannot be listed.
             if !isFolder, !listing.isAbsent { paths.append(folder) }
-            return try await take(path, secret)
+            return try await makeItem(path, secret)
         }
         return isFolder ? nil : refused(folder, listing)
     }
 
     private mutating func list(_ folder: String) async throws(ClientFailure) -> VaultAnswer {
-        try await vault.get("\(mount)/\(hasVersions ? "metadata/" : "")\(folder)", query: "?list=true")
+        try await vault.get("\(mount)/\(isKVVersion2 ? "metadata/" : "")\(folder)", query: "?list=true")
     }
 
-    /// - Returns: Whether the answer is a listing.
-    private mutating func enter(_ folder: String, _ listing: VaultAnswer) -> Bool {
+    /// Queues the entries of a folder.
+    ///
+    /// - Returns: Whether the response is a listing.
+    private mutating func enqueue(_ folder: String, _ listing: VaultAnswer) -> Bool {
         guard case .array(let keys)? = listing.data?["keys"] else { return false }
         let found = keys.compactMap(\.plainText).filter { !$0.isEmpty }.map { folder + $0 }
         paths += found.reversed()
@@ -109,7 +113,7 @@ struct VaultSource: ImportSource {
     private func refused(_ folder: String, _ listing: VaultAnswer) -> ImportItem {
         let reason = listing.isAbsent ? "has nothing in it; check --mount and --folder" : "cannot be listed: \(listing.refusal)"
         let guess = isVersionGuessed ? " (taken for KV version 2, since Vault did not tell the version)" : ""
-        return ImportItem(name: "\(mount)/\(folder)", .failure(Objection(reason + guess)))
+        return ImportItem(name: "\(mount)/\(folder)", .failure(InvalidValue(reason + guess)))
     }
 
     private mutating func clusterHas(_ path: String) async throws(ClientFailure) -> Bool {
@@ -120,23 +124,23 @@ struct VaultSource: ImportSource {
     }
 
     private mutating func read(_ path: String, version: Int? = nil) async throws(ClientFailure) -> VaultAnswer {
-        try await vault.get("\(mount)/\(hasVersions ? "data/" : "")\(path)", query: version.map { "?version=\($0)" } ?? "")
+        try await vault.get("\(mount)/\(isKVVersion2 ? "data/" : "")\(path)", query: version.map { "?version=\($0)" } ?? "")
     }
 
-    /// - Returns: Nil for a key that was deleted, or has only metadata: Vault still lists those.
-    private mutating func take(_ path: String, _ answer: VaultAnswer) async throws(ClientFailure) -> ImportItem? {
+    /// - Returns: Nil for a key that was deleted or has only metadata; Vault still lists such keys.
+    private mutating func makeItem(_ path: String, _ answer: VaultAnswer) async throws(ClientFailure) -> ImportItem? {
         counts.read += 1
         if answer.isAbsent {
             counts.deleted += 1
             return nil
         }
-        guard let value = hasVersions ? answer.data?["data"] : answer.data else {
-            return ImportItem(name: prefix + path, .failure(Objection("cannot be read there: \(answer.refusal)")))
+        guard let value = isKVVersion2 ? answer.data?["data"] : answer.data else {
+            return ImportItem(name: prefix + path, .failure(InvalidValue("cannot be read there: \(answer.refusal)")))
         }
-        let metadata = hasVersions ? answer.data?["metadata"] : nil
+        let metadata = isKVVersion2 ? answer.data?["metadata"] : nil
         var tags: [(key: String, value: String)] = []
         if case .object(let own)? = metadata?["custom_metadata"] { tags = own.map { ($0.name, $0.value.plainText ?? "") } }
-        let number = takesHistory ? metadata?["version"]?.integer(in: 1...Int.max) : nil
+        let number = includesHistory ? metadata?["version"]?.integer(in: 1...Int.max) : nil
         let older = try await history(of: path, before: number ?? 1)
         let secret = older.flatMap { history in
             JSONSecrets.value(value).map { value in
@@ -147,26 +151,26 @@ struct VaultSource: ImportSource {
         return ImportItem(name: prefix + path, secret)
     }
 
-    private mutating func history(of path: String, before current: Int) async throws(ClientFailure) -> Result<[ImportedSecret.Version], Objection> {
+    private mutating func history(of path: String, before current: Int) async throws(ClientFailure) -> Result<[ImportedSecret.Version], InvalidValue> {
         var versions: [ImportedSecret.Version] = []
         for number in (1..<current).suffix(ImportedSecret.historyMax) {
             let answer = try await read(path, version: number)
-            // It was deleted, destroyed, or dropped for its age.
+            // The version was deleted, destroyed, or dropped because of its age.
             if answer.isAbsent { continue }
             guard case .success(let value)? = answer.data?["data"].map({ JSONSecrets.value($0) }) else {
-                return .failure(Objection("has a version \(number) that cannot be read there: \(answer.refusal)"))
+                return .failure(InvalidValue("has a version \(number) that cannot be read there: \(answer.refusal)"))
             }
             versions.append(.init(id: Self.id(number), labels: [], value: value))
         }
         return .success(versions)
     }
 
-    /// The id of a version has at least 32 characters.
+    /// Returns the version ID for a Vault version. Version IDs need at least 32 characters.
     private static func id(_ number: Int) -> String { "imported-from-vault-kv-version-\(number)" }
 
     private mutating func showProgress() {
         guard ContinuousClock.now >= nextProgress else { return }
         nextProgress = ContinuousClock.now + Self.progressInterval
-        FileHandles.say("Read \(counts.read) of the \(counts.found) keys found so far.")
+        FileHandles.printToStandardError("Read \(counts.read) of the \(counts.found) keys found so far.")
     }
 }

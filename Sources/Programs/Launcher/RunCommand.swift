@@ -20,7 +20,7 @@ package struct RunCommand: AsyncParsableCommand {
               conclave run --env DB_PASSWORD=prod/db#password --restart -- ./app
             """)
 
-    /// As env(1) and `docker run` have it, to tell their own failures from the program's.
+    /// The status that env(1) and `docker run` use to distinguish their own failures from the program's.
     private static let failureStatus: CInt = 125
 
     @Option(
@@ -79,35 +79,36 @@ package struct RunCommand: AsyncParsableCommand {
         let logger = Logger(label: "conclave") { _ -> any LogHandler in format == .json ? JSONLogHandler(logLevel: .notice) : TextLogHandler() }
         do { try await launch(logger) } catch {
             logger.error("\(error)")
-            throw ExitCode((error as? Program.Failure)?.status ?? Self.failureStatus)
+            throw ExitCode((error as? UserProgram.Failure)?.status ?? Self.failureStatus)
         }
     }
 
     private func launch(_ logger: Logger) async throws {
-        let selection = try Selection(env: env, files: try envFile.map { ($0, try TextFile.read($0)) }, secrets: secret, prefixes: prefix)
+        let selection = try SecretSelection(env: env, files: try envFile.map { ($0, try TextFile.read($0)) }, secrets: secret, prefixes: prefix)
         let flags = ["restart-signal": restartSignal, "shutdown-grace-seconds": shutdownGraceSeconds, "refresh-seconds": refreshSeconds]
         let options = SettingsSource(flags: flags.compactMapValues { $0 })
         let settings = Supervisor.Settings(
-            signal: try options.read("restart-signal", Reader.signal) ?? SIGTERM,
-            grace: .seconds(try options.read("shutdown-grace-seconds", Reader.number(in: 1...86_400)) ?? 30))
-        let pollInterval = Duration.seconds(try options.read("refresh-seconds", Reader.number(in: 1...86_400)) ?? 60)
+            signal: try options.read("restart-signal", SettingParser.signal) ?? SIGTERM,
+            grace: .seconds(try options.read("shutdown-grace-seconds", SettingParser.number(in: 1...86_400)) ?? 30))
+        let pollInterval = Duration.seconds(try options.read("refresh-seconds", SettingParser.number(in: 1...86_400)) ?? 60)
         let client = try FailoverClient(try identity.source())
-        let program = Program(program, hiding: keepCredentials ? [] : Variables.ofCredentials.union(client.settings.identity.fileVariables))
+        let program = UserProgram(program, hiding: keepCredentials ? [] : EnvironmentVariables.credentialNames.union(client.settings.identity.fileVariables))
         var fetcher = VariableFetcher(selection: selection, program: program, client: client)
 
-        // As process 1, most programs would not see SIGTERM and would reap no orphans. Neither would this one while it fetches.
+        // As process 1, most programs would ignore SIGTERM and not reap orphans. So would this process while it
+        // fetches, so the supervisor starts first.
         let supervisor = restart || getpid() == 1 ? try Supervisor(program, settings: settings, logger: logger) : nil
         let variables = try await fetcher.fetch(isFirst: true)
         for warning in variables.warnings { logger.warning("\(warning)") }
         guard let supervisor else { throw program.replaceProcess(with: variables) }
         supervisor.use(variables)
 
-        // From here on the supervisor ends the process.
+        // From here on, the supervisor is what exits the process.
         while !restart { try await Task.sleep(for: .seconds(86_400)) }
         let targets = WatchTargets(selection.references, prefixes: selection.folders, paths: selection.paths)
         let nodes = fetcher.client.nodes
         let watcher = SecretWatcher(targets, settings: client.settings, nodes: nodes, pollInterval: pollInterval, logger: logger)
-        var refresher = Refresher(fetcher: fetcher, supervisor: supervisor, logger: logger, warnings: variables.warnings)
+        var refresher = VariableRefresher(fetcher: fetcher, supervisor: supervisor, logger: logger, warnings: variables.warnings)
         await refresher.run(following: watcher)
     }
 }

@@ -1,7 +1,8 @@
 internal import CommandLine
 internal import Logging
 
-/// Writes each event to standard error as one line for people. The line names its writer, since the program writes there too.
+/// Writes each event to standard error as one human-readable line. The line names this command, since the program
+/// writes there too.
 struct TextLogHandler: LogHandler {
     var logLevel = Logger.Level.notice
     var metadata: Logger.Metadata = [:]
@@ -12,8 +13,8 @@ struct TextLogHandler: LogHandler {
     }
 
     func log(event: LogEvent) {
-        let facts = (event.metadata ?? [:]).sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }.joined(separator: "; ")
+        let details = (event.metadata ?? [:]).sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }.joined(separator: "; ")
         let level = event.level > .notice ? "\(event.level): " : ""
-        FileHandles.say("conclave run: \(level)\(event.message)\(facts.isEmpty ? "" : " (\(facts))")".asOneLine)
+        FileHandles.printToStandardError("conclave run: \(level)\(event.message)\(details.isEmpty ? "" : " (\(details))")".asOneLine)
     }
 }

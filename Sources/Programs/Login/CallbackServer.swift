@@ -3,10 +3,10 @@ internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
 
-/// The loopback port to which the browser brings the authorization code (RFC 8252, section 7.3).
+/// Listens on a loopback port for the browser redirect that carries the authorization code (RFC 8252, section 7.3).
 struct CallbackServer {
     fileprivate static let path = "/oauth/callback"
-    private static let patienceMinutes: Int64 = 10
+    private static let timeoutMinutes: Int64 = 10
 
     let channel: any Channel
     private let promise: EventLoopPromise<AuthorizationAnswer>
@@ -34,10 +34,10 @@ struct CallbackServer {
         }
     }
 
-    /// Waits for the browser, and closes the port.
-    func answer() async throws -> AuthorizationAnswer {
-        let timer = channel.eventLoop.scheduleTask(in: .minutes(Self.patienceMinutes)) { [promise] in
-            promise.fail(CommandFailure(description: "nobody signed in within \(Self.patienceMinutes) minutes; run the command again"))
+    /// Waits for the browser's redirect, then closes the port.
+    func waitForAnswer() async throws -> AuthorizationAnswer {
+        let timer = channel.eventLoop.scheduleTask(in: .minutes(Self.timeoutMinutes)) { [promise] in
+            promise.fail(CommandFailure(description: "nobody signed in within \(Self.timeoutMinutes) minutes; run the command again"))
         }
         defer {
             timer.cancel()

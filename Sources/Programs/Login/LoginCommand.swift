@@ -3,7 +3,7 @@ package import ArgumentParser
 internal import CommandLine
 internal import Glibc
 
-/// `conclave login`: what `aws login` does, with the same profile and cache.
+/// `conclave login`: the equivalent of `aws login`, using the same profile and cache.
 package struct LoginCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "login", abstract: "Sign in with your company's account, in a browser.",
@@ -27,53 +27,55 @@ package struct LoginCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let (profile, source) = try options.read(region: region)
-        try await check(profile, source)
+        try await checkProfileIsUsable(profile, source)
         let server = try profile.server(source.given("endpoint-url"), source)
         let edit = try ProfileEdit(profile, source, endpoint: server.endpoint)
         let publicURL = try await server.publicURL()
-        // Renewals go to the profile's endpoint.
-        if let own = try profile.given("endpoint-url")?.read(APIEndpoint.read), own != server.endpoint, own != (try? APIEndpoint.read(publicURL)) {
+        // Credentials are renewed at the profile's endpoint, so that endpoint must belong to the cluster that issues
+        // them.
+        if let profileEndpoint = try profile.rawSetting("endpoint-url")?.parse(APIEndpoint.parse), profileEndpoint != server.endpoint, profileEndpoint != (try? APIEndpoint.parse(publicURL)) {
             throw CommandFailure(
-                description: "\(profile.words) is for \(own.url), but \(source.given("endpoint-url")?.origin ?? "") names another cluster; "
+                description: "\(profile.displayName) is for \(profileEndpoint.url), but \(source.given("endpoint-url")?.origin ?? "") names another cluster; "
                     + "leave that out, or give another --profile")
         }
-        let authorization = Authorization(server: server)
-        let token = remote ? try await authorization.byPastedCode() : try await authorization.byCallback()
+        let flow = AuthorizationCodeFlow(server: server)
+        let token = remote ? try await flow.signInWithPastedCode() : try await flow.signInWithCallback()
         guard let session = token.session else { throw CommandFailure(description: "the answer of \(server.endpoint.url) names no session") }
         try await LoginCache(session: session, directory: profile.cacheDirectory).write(token)
         try await edit.write(session: session)
-        await endFormerSession(of: profile, at: server)
+        await endPreviousSession(of: profile, at: server)
         let result = ["profile": profile.name, "session": session, "endpoint_url": server.endpoint.url]
-        let hint = profile.name == "default" || Variables.text("AWS_PROFILE") == profile.name ? "" : "To use it: export AWS_PROFILE=\(profile.name)\n"
+        let hint = profile.name == "default" || EnvironmentVariables.text("AWS_PROFILE") == profile.name ? "" : "To use it: export AWS_PROFILE=\(profile.name)\n"
         FileHandles.print(options.format == .json ? JSONText.line(result) : "The profile \(profile.name) is signed in as \(session).\n" + hint)
-        if Variables.text("AWS_ACCESS_KEY_ID") != nil {
-            FileHandles.say("AWS_ACCESS_KEY_ID is set, and takes precedence over AWS_PROFILE; unset it.")
+        if EnvironmentVariables.text("AWS_ACCESS_KEY_ID") != nil {
+            FileHandles.printToStandardError("AWS_ACCESS_KEY_ID is set, and takes precedence over AWS_PROFILE; unset it.")
         }
     }
 
-    /// After a change of role, `logout` would not find the former session. It stays while any profile names it.
-    private func endFormerSession(of profile: LoginProfile, at server: SignInServer) async {
+    /// Revokes the session that the profile used before, since `logout` could not find it after a change of role. Keeps
+    /// the session while any profile still refers to it.
+    private func endPreviousSession(of profile: LoginProfile, at server: SignInClient) async {
         guard let cache = profile.cache else { return }
         do {
             guard try !LoginProfile.config(at: profile.configFile).has("login_session", value: cache.session),
                 let token = try await cache.read(advice: "delete it")
             else { return }
-            try await server.checkIssued(token)
+            try await server.checkIssuer(token)
             try await cache.remove()
             try await server.revoke(token)
-        } catch { FileHandles.say("The profile's former session was not ended: \(error)") }
+        } catch { FileHandles.printToStandardError("The profile's former session was not ended: \(error)") }
     }
 
-    /// Refuses a profile that is in use for something else.
-    private func check(_ profile: LoginProfile, _ source: ClientSource) async throws {
+    /// Rejects a profile that is already used for other credentials or for AWS itself.
+    private func checkProfileIsUsable(_ profile: LoginProfile, _ source: ClientSettingsSource) async throws {
         _ = try source.read("profile", SharedConfig.profileName)
         let advice = "sign in with another one, such as --profile conclave"
-        if let conflict = profile.conflict { throw CommandFailure(description: "\(profile.words) has \(conflict); \(advice)") }
-        if (try? await profile.cache?.read(advice: advice))?.isOfAWS == true {
-            throw CommandFailure(description: "\(profile.words) is signed in to AWS; \(advice)")
+        if let conflict = profile.conflict { throw CommandFailure(description: "\(profile.displayName) has \(conflict); \(advice)") }
+        if (try? await profile.cache?.read(advice: advice))?.isIssuedByAWS == true {
+            throw CommandFailure(description: "\(profile.displayName) is signed in to AWS; \(advice)")
         }
         if source.given("profile") == nil, profile.values != nil, profile["endpoint_url"] == nil {
-            throw CommandFailure(description: "\(profile.words) names no cluster, and all AWS clients of this user would change with it; \(advice)")
+            throw CommandFailure(description: "\(profile.displayName) names no cluster, and all AWS clients of this user would change with it; \(advice)")
         }
     }
 }

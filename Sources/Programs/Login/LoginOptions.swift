@@ -2,7 +2,7 @@ internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 
-/// Which profile signs in or out, and where.
+/// Options that select the profile and the cluster for `login` and `logout`.
 struct LoginOptions: ParsableArguments {
     @Option(help: "The profile in ~/.aws/config. (or AWS_PROFILE; default: default)")
     var profile: String?
@@ -16,10 +16,10 @@ struct LoginOptions: ParsableArguments {
     @Option(help: "Output: text or json.")
     var format = OutputFormat.text
 
-    /// The profile counts even where a variable has a key.
-    func read(region: String? = nil) throws(CommandFailure) -> (profile: LoginProfile, source: ClientSource) {
+    /// Loads the profile and its settings, even if an environment variable supplies an access key.
+    func read(region: String? = nil) throws(CommandFailure) -> (profile: LoginProfile, source: ClientSettingsSource) {
         let flags = ["profile": profile, "endpoint-url": endpointUrl, "ca-bundle": caBundle, "region": region]
-        var source = ClientSource(flags: flags.compactMapValues(\.self), variable: Variables.text)
+        var source = ClientSettingsSource(flags: flags.compactMapValues(\.self), variable: EnvironmentVariables.text)
         let profile = try LoginProfile(source)
         source.login = profile
         return (profile, source)
@@ -27,15 +27,15 @@ struct LoginOptions: ParsableArguments {
 }
 
 extension LoginProfile {
-    /// The start of a sentence.
-    var words: String { "the profile \(name.asOneLine)" }
+    /// The phrase "the profile NAME", for use in messages.
+    var displayName: String { "the profile \(name.asOneLine)" }
 
-    func server(_ endpoint: Given?, _ source: ClientSource) throws -> SignInServer {
+    func server(_ endpoint: RawSetting?, _ source: ClientSettingsSource) throws -> SignInClient {
         guard let endpoint else {
             throw CommandFailure(
-                description: "\(words) in '\(configFile)' names no cluster: add the profile that your administrator hands out, or give --endpoint-url"
+                description: "\(displayName) in '\(configFile)' names no cluster: add the profile that your administrator hands out, or give --endpoint-url"
             )
         }
-        return try SignInServer(try endpoint.read(APIEndpoint.read), authoritiesFile: try source.read("ca-bundle", Reader.path))
+        return try SignInClient(try endpoint.parse(APIEndpoint.parse), authoritiesFile: try source.read("ca-bundle", SettingParser.path))
     }
 }

@@ -2,7 +2,7 @@ internal import AWSClient
 package import ArgumentParser
 internal import CommandLine
 
-/// `conclave logout`. Unlike `aws logout`, it tells the cluster.
+/// `conclave logout`. Unlike `aws logout`, it also revokes the session in the cluster.
 package struct LogoutCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "logout", abstract: "End your session, and delete its cached credentials.",
@@ -25,19 +25,20 @@ package struct LogoutCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let (profile, source) = try options.read()
-        guard profile.values != nil else { throw CommandFailure(description: "'\(profile.configFile)' lacks \(profile.words); give --profile") }
+        guard profile.values != nil else { throw CommandFailure(description: "'\(profile.configFile)' lacks \(profile.displayName); give --profile") }
         guard let cache = profile.cache, let token = try await cache.read(advice: "delete it") else { return show(profile, ended: nil) }
-        guard !token.isOfAWS else { throw CommandFailure(description: "\(profile.words) is signed in to AWS; run 'aws logout'") }
-        // A variable may name another cluster, which knows nothing of the session.
-        let endpoint = options.endpointUrl == nil ? profile.given("endpoint-url") ?? source.given("endpoint-url") : source.given("endpoint-url")
+        guard !token.isIssuedByAWS else { throw CommandFailure(description: "\(profile.displayName) is signed in to AWS; run 'aws logout'") }
+        // Prefer the profile's endpoint to the environment's, which may name another cluster that does not know the
+        // session.
+        let endpoint = options.endpointUrl == nil ? profile.rawSetting("endpoint-url") ?? source.given("endpoint-url") : source.given("endpoint-url")
         let server = try profile.server(endpoint, source)
         var failure: ClientFailure?
         do throws(ClientFailure) {
             try await server.revoke(token)
-            // A cluster accepts the revocation of any token that it does not know.
-            try await server.checkIssued(token)
+            // A cluster reports success even for an unknown token, so check that this cluster issued it.
+            try await server.checkIssuer(token)
         } catch { failure = error }
-        // In any case: whoever signs out may be leaving the machine.
+        // Delete the cached token even if revocation failed, since the user may be leaving the machine.
         try await cache.remove()
         if let failure {
             throw CommandFailure(

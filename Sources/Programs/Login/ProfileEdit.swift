@@ -3,37 +3,38 @@ internal import CommandLine
 internal import Files
 internal import Glibc
 
-/// What a sign-in writes into AWS's configuration file: the session, and the settings that the profile lacks.
+/// The changes that a sign-in makes to the AWS config file: the session, and any settings missing from the profile.
 struct ProfileEdit {
     private let profile: LoginProfile
     private let endpoint: APIEndpoint
     private let settings: [(name: String, value: String)]
-    /// Behind symbolic links, which stay.
+    /// The config file's path with symbolic links resolved, so that replacing the file preserves the links.
     private let path: String
 
-    /// - Throws: If a setting is missing or the file cannot be replaced, so that nobody signs in for nothing.
-    init(_ profile: LoginProfile, _ source: ClientSource, endpoint: APIEndpoint) throws {
+    /// - Throws: If a setting is missing or the file cannot be replaced, so that the command fails before the user
+    ///   signs in.
+    init(_ profile: LoginProfile, _ source: ClientSettingsSource, endpoint: APIEndpoint) throws {
         guard let region = try source.read("region", ClientSettings.region) else {
-            throw CommandFailure(description: "\(profile.words) names no region: give the cluster's with --region")
+            throw CommandFailure(description: "\(profile.displayName) names no region: give the cluster's with --region")
         }
         let authorities = try source.read("ca-bundle", Self.absolutePath)
         settings = [("region", region), ("endpoint_url", endpoint.url)] + (authorities.map { [("ca_bundle", $0)] } ?? [])
         (self.profile, self.endpoint) = (profile, endpoint)
-        path = realpath(profile.configFile, nil).map(Self.take) ?? profile.configFile
+        path = realpath(profile.configFile, nil).map(Self.consumeCString) ?? profile.configFile
         var status = stat()
         if lstat(path, &status) == 0, status.st_mode & S_IFMT != S_IFREG {
             throw CommandFailure(description: "'\(profile.configFile)' is not a regular file; name one in AWS_CONFIG_FILE")
         }
         try SharedFolder.create(directory)
-        // A read-only file will do if it names the session already.
+        // Check that the file is writable on the first sign-in only; later ones may not need to change it.
         if profile.cache == nil { _ = try DurableFile(path: path) }
     }
 
     private var directory: String { path.lastIndex(of: "/").map { String(path[...$0]) } ?? "." }
 
-    /// Reads the file again: the sign-in may have taken minutes.
+    /// Re-reads the file before editing it, since the sign-in may have taken minutes.
     func write(session: String) async throws {
-        try await SharedFolder.whileLocked(directory) {
+        try await SharedFolder.withLock(directory) {
             let old = try LoginProfile.config(at: path)
             let text = edited(old, session: session).text
             guard text != old.text else { return }
@@ -55,25 +56,26 @@ struct ProfileEdit {
         var config = old
         for (name, value) in settings where values[name, default: ""].isEmpty { config.set(name, to: value, in: section) }
         if values["services"] == nil {
-            // A section of that name belongs to other profiles.
+            // An existing `services` section of that name belongs to other profiles, so pick an unused name.
             var name = profile.name
             while config.values(in: "services \(name)") != nil { name += "-sign-in" }
             config.set("services", to: name, in: section)
-            let own = values["endpoint_url"].flatMap { try? APIEndpoint.read($0) }
-            config.append(SharedConfig.services(named: name, at: own ?? endpoint))
+            let profileEndpoint = values["endpoint_url"].flatMap { try? APIEndpoint.parse($0) }
+            config.append(SharedConfig.services(named: name, at: profileEndpoint ?? endpoint))
         }
         config.set("login_session", to: session, in: section)
         return config
     }
 
-    /// Links stay as they are: a renewed CA may be another file.
-    private static func absolutePath(_ text: String) throws(Objection) -> String {
-        let path = text.hasPrefix("/") ? text : (getcwd(nil, 0).map(take) ?? ".") + "/" + text
-        guard path == path.asOneLine.trimmed else { throw Objection("cannot stand in a profile; rename the file") }
+    /// Does not resolve symbolic links, since a link may point to another file after the CA is renewed.
+    private static func absolutePath(_ text: String) throws(InvalidValue) -> String {
+        let path = text.hasPrefix("/") ? text : (getcwd(nil, 0).map(consumeCString) ?? ".") + "/" + text
+        guard path == path.asOneLine.trimmed else { throw InvalidValue("cannot stand in a profile; rename the file") }
         return path
     }
 
-    private static func take(_ text: UnsafeMutablePointer<CChar>) -> String {
+    /// Converts a `malloc`ed C string and frees it.
+    private static func consumeCString(_ text: UnsafeMutablePointer<CChar>) -> String {
         defer { free(text) }
         return String(cString: text)
     }

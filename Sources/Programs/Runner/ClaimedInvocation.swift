@@ -3,18 +3,18 @@ internal import CommandLine
 internal import Crypto
 internal import JSON
 
-/// One event for one function, which the cluster has given to this runner.
+/// A function invocation that this runner has claimed from the cluster.
 struct ClaimedInvocation: Sendable {
-    /// How much longer than the function's timeout the claim and the credentials last.
+    /// How long the claim and the credentials remain valid beyond the function's timeout.
     private static let marginSeconds = 30
 
     let id: String
-    /// JSON.
+    /// The event, as JSON.
     let payload: String
-    /// Whether nothing may be changed.
+    /// Whether this is a dry run, which must not change anything.
     let isTest: Bool
     let credentials: AccessCredentials
-    let claimEnd: ContinuousClock.Instant
+    let claimDeadline: ContinuousClock.Instant
 
     let name: String
     let arn: String
@@ -35,7 +35,7 @@ struct ClaimedInvocation: Sendable {
         (self.id, self.payload, self.name, self.arn, timeoutSeconds, memoryMiB) = (id, payload, name, arn, timeout, memory)
         isTest = if case .bool(true)? = json["IsTest"] { true } else { false }
         credentials = AccessCredentials(accessKeyID: keyID, secret: SecretBytes(utf8: secret), sessionToken: key["SessionToken"]?.text)
-        claimEnd = .now + .seconds(timeout + Self.marginSeconds)
+        claimDeadline = .now + .seconds(timeout + Self.marginSeconds)
         runtime = function["Runtime"]?.text ?? ""
         handler = function["Handler"]?.text ?? ""
         codeDigest = function["CodeSha256"]?.text ?? ""
@@ -44,17 +44,19 @@ struct ClaimedInvocation: Sendable {
         }
     }
 
-    /// The ARN of the secret whose step this is. Nil for an event of a caller, who cannot know the id beforehand.
-    var secret: String? {
+    /// The ARN of the secret being rotated. Nil for a direct invocation: its caller cannot know the invocation ID in
+    /// advance, and so cannot forge `RotationToken`.
+    var rotatedSecretARN: String? {
         guard let event = SecretObject(SecretBytes(utf8: payload)), event.string("RotationToken") == id else { return nil }
         return event.string("SecretId")
     }
 
-    var step: String? { secret == nil ? nil : isTest ? "check" : SecretObject(SecretBytes(utf8: payload))?.string("Step") }
+    var rotationStep: String? { rotatedSecretARN == nil ? nil : isTest ? "check" : SecretObject(SecretBytes(utf8: payload))?.string("Step") }
 
-    var timedOut: FunctionFailure { FunctionFailure("Sandbox.Timedout", "Task timed out after \(timeoutSeconds).00 seconds") }
+    var timeoutFailure: FunctionFailure { FunctionFailure("Sandbox.Timedout", "Task timed out after \(timeoutSeconds).00 seconds") }
 
-    /// A variable that says yes or no; the words for yes are those of AWS's templates.
+    /// Reads a Boolean environment variable of the function. Accepts the same spellings of true as AWS's rotation
+    /// templates.
     func flag(_ name: String) throws(FunctionFailure) -> Bool? {
         switch variables[name]?.lowercased() {
         case nil, "": nil
@@ -66,6 +68,6 @@ struct ClaimedInvocation: Sendable {
 
     func number(_ name: String, in range: ClosedRange<Int>) throws(FunctionFailure) -> Int? {
         guard let text = variables[name] else { return nil }
-        do { return try Reader.number(in: range)(text) } catch { throw .configuration("The function's variable \(name) \(error.reason).") }
+        do { return try SettingParser.number(in: range)(text) } catch { throw .configuration("The function's variable \(name) \(error.reason).") }
     }
 }

@@ -2,12 +2,12 @@ internal import AWSClient
 internal import Crypto
 internal import JSON
 
-/// Secrets Manager, with the credentials of one invocation.
+/// A Secrets Manager client that uses one invocation's credentials.
 struct FunctionSecrets: Sendable {
     let cluster: RunnerClient
     let credentials: AccessCredentials
 
-    /// - Throws: ``FunctionFailure`` with the code of a refusal as its type.
+    /// - Throws: ``FunctionFailure`` if the cluster refuses the call; its type is the AWS error code.
     @discardableResult
     func call(_ operation: String, _ write: (inout JSONWriter) -> Void) async throws -> SecretsAnswer {
         let answer = try await cluster.call(operation, as: credentials, write)
@@ -28,7 +28,7 @@ struct FunctionSecrets: Sendable {
         } catch let failure as FunctionFailure where failure.type == "ResourceNotFoundException" { return nil }
     }
 
-    /// - Parameter title: What errors call it, at the beginning of a sentence.
+    /// - Parameter title: How error messages refer to the secret; starts a sentence.
     func current(of secret: String, called title: String) async throws -> SecretBytes {
         guard let value = try await value(of: secret, stage: "AWSCURRENT") else {
             throw FunctionFailure.configuration("\(title) is not there, or has no current value.")

@@ -49,17 +49,17 @@ package struct RunnerCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let events = ProcessEvents()
-        let level = try Given(text: logLevel, origin: "--log-level").read(Reader.logLevel)
+        let level = try RawSetting(text: logLevel, origin: "--log-level").parse(SettingParser.logLevel)
         let logger = Logger(label: "conclave.runner") { _ in JSONLogHandler(logLevel: level) }
         let concurrency = try number(concurrency, "--concurrency", 1...256)
         let grace = try number(shutdownGraceSeconds, "--shutdown-grace-seconds", 0...900)
         let cluster = try RunnerClient(try identity.source())
         let functions = try await makeFunctions(cluster, logger)
-        await RunnerLoop(cluster: cluster, functions: functions, names: function, concurrency: concurrency, events: events, logger: logger)
+        await RunnerLoop(cluster: cluster, functions: functions, functionNames: function, concurrency: concurrency, events: events, logger: logger)
             .run(grace: .seconds(grace))
     }
 
-    private func makeFunctions(_ cluster: RunnerClient, _ logger: Logger) async throws -> FunctionKinds {
+    private func makeFunctions(_ cluster: RunnerClient, _ logger: Logger) async throws -> FunctionDispatcher {
         let (trustFile, hosts) = try host.read()
         let cacheBytes = try number(cacheMib, "--cache-mib", 0...1 << 20) << 20
         let sandbox = Sandbox(
@@ -67,7 +67,7 @@ package struct RunnerCommand: AsyncParsableCommand {
             temporaryBytes: try number(tmpMib, "--tmp-mib", 1...10_240) << 20)
         let python = await HostPython.find(host.python ?? "python3")
         if host.python != nil, case .failure(let failure) = python { throw CommandFailure(description: failure.message) }
-        let directory = try Given(text: workDir, origin: "--work-dir").read(Reader.path)
+        let directory = try RawSetting(text: workDir, origin: "--work-dir").parse(SettingParser.path)
         try DurableFile.makeDirectory(directory)
         try SandboxView.checkHidden([directory] + cluster.identityFiles, besides: (try? python.get().paths) ?? [])
         try DirectoryLock.take(in: directory, of: "functions", else: "give each runner a directory of its own")
@@ -75,12 +75,12 @@ package struct RunnerCommand: AsyncParsableCommand {
         do { try await sandbox.check() } catch {
             logger.warning("programs and database functions will fail", metadata: ["reason": "\(error)"])
         }
-        return FunctionKinds(
+        return FunctionDispatcher(
             cluster: cluster, programs: ProgramFunction(cluster: cluster, sandbox: sandbox, cache: cache, python: python),
             urls: URLFunction(cluster: cluster, hosts: hosts, trustFile: trustFile), helper: DatabaseHelper(sandbox: sandbox))
     }
 
     private func number(_ text: String, _ option: String, _ range: ClosedRange<Int>) throws(CommandFailure) -> Int {
-        try Given(text: text, origin: option).read(Reader.number(in: range))
+        try RawSetting(text: text, origin: option).parse(SettingParser.number(in: range))
     }
 }

@@ -2,7 +2,7 @@ internal import ArgumentParser
 internal import CommandLine
 internal import TLS
 
-/// What functions get from the machine that runs them. `conclave dev` passes it on to its runner.
+/// Options for the host resources that functions may use. `conclave dev` forwards them to its runner.
 package struct RunnerHostOptions: ParsableArguments {
     @Option(help: "Python with awslambdaric and boto3, perhaps of a virtual environment. (default: python3)")
     var python: String?
@@ -22,11 +22,11 @@ package struct RunnerHostOptions: ParsableArguments {
                 throw CommandFailure(description: "'\(trustFile)' (--trust-file) must hold certificates and no key: every function can read it")
             }
         }
-        let entries = allowUrlHost.flatMap { Given(text: $0, origin: "--allow-url-host").items }
-        return (trustFile, AllowedHosts(entries: try entries.map { try $0.read(AllowedHosts.Entry.read) }))
+        let entries = allowUrlHost.flatMap { RawSetting(text: $0, origin: "--allow-url-host").items }
+        return (trustFile, AllowedHosts(entries: try entries.map { try $0.parse(AllowedHosts.Entry.read) }))
     }
 
-    /// As they were given.
+    /// These options as command-line arguments.
     package var arguments: [String] {
         var words = allowUrlHost.flatMap { ["--allow-url-host", $0] }
         if let python { words += ["--python", python] }

@@ -5,23 +5,24 @@ internal import Logging
 internal import Processes
 internal import Synchronization
 
-/// Claims as many invocations as there is room for, runs them, and reports how they ended.
+/// Claims invocations up to the concurrency limit, runs them, and reports their outcomes.
 struct RunnerLoop: Sendable {
     private static let batchMax = 32
-    /// Short, because a stop waits for the call: one that is given up may still claim what nobody would run.
+    /// The long-poll duration. It is short because shutdown waits for the poll: an abandoned poll could still claim
+    /// invocations that nobody would run.
     private static let waitSeconds: Int64 = 1
-    /// For the report of an invocation that the stop has ended.
-    private static let lastReportPatience = Swift.Duration.seconds(5)
+    /// Timeout for reporting an invocation that was interrupted by shutdown.
+    private static let finalReportTimeout = Swift.Duration.seconds(5)
 
     let cluster: RunnerClient
-    let functions: FunctionKinds
-    /// Empty for all functions.
-    let names: [String]
+    let functions: FunctionDispatcher
+    /// The functions to run; empty means all.
+    let functionNames: [String]
     let concurrency: Int
     let events: ProcessEvents
     let logger: Logger
 
-    /// - Parameter grace: How long invocations may go on after the stop is asked for.
+    /// - Parameter grace: How long invocations may keep running after shutdown is requested.
     func run(grace: Swift.Duration) async {
         logger.notice("running functions", metadata: ["concurrency": "\(concurrency)"])
         await withTaskGroup(of: Void.self) { group in
@@ -37,17 +38,17 @@ struct RunnerLoop: Sendable {
         logger.notice("stopped")
     }
 
-    /// A task group does not tell how many of its tasks are done.
-    private final class Tally: Sendable {
+    /// Counts finished tasks, which a task group does not expose.
+    private final class CompletionCounter: Sendable {
         let done = Atomic(0)
     }
 
     private func serve() async {
-        let tally = Tally()
+        let counter = CompletionCounter()
         await withTaskGroup(of: Void.self) { group in
             var (started, collected) = (0, 0)
             while !events.isStopping {
-                if started - collected >= concurrency || collected < tally.done.load(ordering: .relaxed) {
+                if started - collected >= concurrency || collected < counter.done.load(ordering: .relaxed) {
                     await group.next()
                     collected += 1
                     continue
@@ -56,21 +57,22 @@ struct RunnerLoop: Sendable {
                     started += 1
                     group.addTask {
                         await perform(invocation)
-                        tally.done.add(1, ordering: .relaxed)
+                        counter.done.add(1, ordering: .relaxed)
                     }
                 }
             }
         }
     }
 
-    /// Asks with one receipt until there is an answer, so that what a lost answer had claimed comes again.
+    /// Retries with the same receipt ID until it gets a response, so that invocations claimed by a lost response are
+    /// delivered again.
     private func receive(atMost count: Int) async -> [ClaimedInvocation] {
         let receipt = UUID().uuidString.lowercased()
         var failures = 0
         var lastWarning: ContinuousClock.Instant?
         while !events.isStopping {
             do throws(ClientFailure) {
-                let invocations = try await ask(count, receipt)
+                let invocations = try await poll(count, receipt)
                 if failures > 0 { logger.notice("the cluster answers again", metadata: ["node": "\(cluster.endpoint.url)"]) }
                 return invocations
             } catch {
@@ -79,19 +81,19 @@ struct RunnerLoop: Sendable {
                     lastWarning = .now
                 }
                 failures += 1
-                try? await Task.sleep(for: cluster.pause(after: failures))
+                try? await Task.sleep(for: cluster.backoff(after: failures))
             }
         }
         return []
     }
 
-    private func ask(_ count: Int, _ receipt: String) async throws(ClientFailure) -> [ClaimedInvocation] {
+    private func poll(_ count: Int, _ receipt: String) async throws(ClientFailure) -> [ClaimedInvocation] {
         let answer = try await cluster.callOnce("ReceiveInvocations") { json in
             json.member("ReceiptId", receipt)
             json.member("MaxResults", Int64(count))
             json.member("WaitSeconds", Self.waitSeconds)
             json.member("Runner", cluster.settings.sessionName)
-            if !names.isEmpty { json.member("Functions", value: .array(names.map(JSONValue.string))) }
+            if !functionNames.isEmpty { json.member("Functions", value: .array(functionNames.map(JSONValue.string))) }
         }
         guard answer.status == 200, case .array(let listed)? = answer.members?["Invocations"] else {
             throw ClientFailure(status: answer.status, code: answer.code, message: answer.message)
@@ -105,27 +107,28 @@ struct RunnerLoop: Sendable {
         let start = ContinuousClock.now
         let outcome = await functions.run(invocation)
         log(outcome, of: invocation, after: ContinuousClock.now - start)
-        var problem = await report(outcome, of: invocation, until: invocation.claimEnd)
+        var problem = await report(outcome, of: invocation, until: invocation.claimDeadline)
         if problem != nil, Task.isCancelled {
-            // In a task that the stop has not cancelled: the cluster then tries again before the claim has run out.
-            problem = await Task { await report(outcome, of: invocation, until: .now + Self.lastReportPatience) }.value
+            // Retry in a task that shutdown has not cancelled, so that the cluster can reschedule the invocation before
+            // the claim expires.
+            problem = await Task { await report(outcome, of: invocation, until: .now + Self.finalReportTimeout) }.value
         }
         if let problem { logger.warning("cannot report an invocation", metadata: ["invocation": "\(invocation.id)", "reason": "\(problem)"]) }
     }
 
     private func log(_ outcome: FunctionOutcome, of invocation: ClaimedInvocation, after time: Swift.Duration) {
-        var facts: Logger.Metadata = ["function": "\(invocation.name)", "invocation": "\(invocation.id)", "ms": "\(Int(time / .milliseconds(1)))"]
-        facts["secret"] = invocation.secret.map { "\($0)" }
-        facts["step"] = invocation.step.map { "\($0)" }
-        guard outcome.isError else { return logger.info("an invocation succeeded", metadata: facts) }
-        // Of a function's own error not even the type: the function chooses it.
-        let elsewhere = invocation.secret == nil ? "its caller gets it" : "'conclave rotation show' has it"
+        var fields: Logger.Metadata = ["function": "\(invocation.name)", "invocation": "\(invocation.id)", "ms": "\(Int(time / .milliseconds(1)))"]
+        fields["secret"] = invocation.rotatedSecretARN.map { "\($0)" }
+        fields["step"] = invocation.rotationStep.map { "\($0)" }
+        guard outcome.isError else { return logger.info("an invocation succeeded", metadata: fields) }
+        // Log nothing from an error reported by the function, not even its type, since the function controls both.
+        let elsewhere = invocation.rotatedSecretARN == nil ? "its caller gets it" : "'conclave rotation show' has it"
         let reason = outcome.failure.map { "\($0.type): \($0.message)" } ?? "the function has reported an error; \(elsewhere)"
-        facts["reason"] = "\(reason)"
-        logger.warning("an invocation failed", metadata: facts)
+        fields["reason"] = "\(reason)"
+        logger.warning("an invocation failed", metadata: fields)
     }
 
-    /// - Returns: Why not.
+    /// - Returns: The reason if reporting failed; otherwise nil.
     private func report(_ outcome: FunctionOutcome, of invocation: ClaimedInvocation, until deadline: ContinuousClock.Instant) async -> String? {
         do {
             let answer = try await withDeadline(deadline, orThrow: ClientFailure("no node answered in time")) {
@@ -136,7 +139,7 @@ struct RunnerLoop: Sendable {
                     if !outcome.log.isEmpty { json.member("Log", outcome.log) }
                 }
             }
-            // The message may quote what was sent.
+            // Return only the error code, since the message may quote the payload.
             return answer.status == 200 ? nil : answer.code ?? "status \(answer.status)"
         } catch { return "\(error)" }
     }

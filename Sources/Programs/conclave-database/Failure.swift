@@ -1,17 +1,17 @@
-/// Why a step did not succeed, and how far it came. Never holds a password.
+/// Why a step failed, and at which stage. Never contains a password.
 struct Failure: Error, CustomStringConvertible {
-    /// In the order in which they are passed.
+    /// The stages of a step, in order.
     enum Stage: String, Comparable, CaseIterable {
         case request = "The request is wrong"
         case secret = "The secret cannot be rotated"
-        /// The name is looked up, and the port answers.
+        /// Resolving the host and opening the TCP connection.
         case network = "Network failed"
-        /// TLS, and a database at the other end that keeps answering.
+        /// Setting up TLS, and getting responses from a database server.
         case connection = "Connection failed"
         case login = "Login failed"
-        /// The server carries out the statements.
+        /// Executing statements, which needs privileges.
         case rights = "Rights failed"
-        /// Alternating users are, or can be made, alike.
+        /// Checking that the alternating users match, or can be made to match.
         case users = "The two users differ"
 
         static func < (a: Stage, b: Stage) -> Bool { allCases.prefix { $0 != b }.contains(a) }
@@ -19,16 +19,17 @@ struct Failure: Error, CustomStringConvertible {
 
     let stage: Stage
     let reason: String
-    /// Of a failed login: whether another password could do better. Not so for a locked account or a missing database.
-    var isAboutPassword = false
+    /// Whether a login failed because of the password, so that another password might work. False for a locked account
+    /// or a missing database.
+    var isWrongPassword = false
 
-    /// The reason becomes one line of limited length, since a server may have written it.
+    /// Flattens `reason` to one line of limited length, since it may come from the server.
     init(_ stage: Stage, _ reason: String) {
         self.stage = stage
         self.reason = Self.oneLine(reason)
     }
 
-    /// Lines become sentences. The result has no full stop at its end.
+    /// Joins lines as sentences. The result has no trailing full stop.
     static func oneLine(_ text: String) -> String {
         var result = ""
         for line in text.unicodeScalars.prefix(800).split(separator: "\n") {

@@ -1,11 +1,12 @@
 import Glibc
 
-/// Where and as whom to log in: a secret's JSON, checked.
+/// Connection settings and credentials, validated from a secret's JSON.
 struct Login {
     enum Encryption {
         case verified
         case plain
-        /// For a server on this machine, where nobody stands between who could force the second.
+        /// Falls back to plaintext. Only for a loopback server, where no attacker in the middle can force the
+        /// downgrade.
         case verifiedOrPlain
     }
 
@@ -19,21 +20,21 @@ struct Login {
     /// PostgreSQL: the secret asks for an MD5 hash, for clients that cannot do SCRAM.
     let wantsMD5: Bool
 
-    /// `name` is what errors call the value.
-    init(_ value: SecretValue?, named name: String, for engine: Engine) throws(Failure) {
+    /// - Parameter name: How error messages refer to the value.
+    init(_ value: DatabaseSecret?, named name: String, for engine: Engine) throws(Failure) {
         guard let members = value?.members else { throw Failure(.secret, "\(name) is missing") }
-        func wrong(_ key: String, _ rule: String) -> Failure { Failure(.secret, "\"\(key)\" in \(name) must be \(rule)") }
+        func invalidField(_ key: String, _ rule: String) -> Failure { Failure(.secret, "\"\(key)\" in \(name) must be \(rule)") }
         func text(_ key: String) throws(Failure) -> String {
             guard let member = members[key] else { throw Failure(.secret, "\(name) has no \"\(key)\"") }
-            guard case .text(let text) = member, !text.isEmpty, !text.utf8.contains(0) else { throw wrong(key, "text, not empty and without NUL") }
+            guard case .text(let text) = member, !text.isEmpty, !text.utf8.contains(0) else { throw invalidField(key, "text, not empty and without NUL") }
             return text
         }
 
-        guard engine.names.contains(try text("engine")) else { throw wrong("engine", "one of \(engine.names.joined(separator: ", "))") }
+        guard engine.names.contains(try text("engine")) else { throw invalidField("engine", "one of \(engine.names.joined(separator: ", "))") }
         isRedshift = value?.isRedshift == true
         host = try text("host")
-        // The libraries would also take a socket's path, or a list.
-        guard Self.isHost(host) else { throw wrong("host", "one name or IP address, without a port") }
+        // The client libraries would also accept a socket path or a list of hosts.
+        guard Self.isHost(host) else { throw invalidField("host", "one name or IP address, without a port") }
         user = try text("username")
         password = try text("password")
         switch members["dbname"] {
@@ -48,7 +49,7 @@ struct Login {
             case .text(let text): UInt16(text)
             default: nil
             }
-        guard let port, port > 0 else { throw wrong("port", "a number from 1 to 65535") }
+        guard let port, port > 0 else { throw invalidField("port", "a number from 1 to 65535") }
         self.port = port
 
         switch members["ssl"] {
@@ -56,27 +57,27 @@ struct Login {
         case .flag(let isOn): encryption = isOn ? .verified : .plain
         case .text(let text) where text.lowercased() == "true": encryption = .verified
         case .text(let text) where text.lowercased() == "false": encryption = .plain
-        default: throw wrong("ssl", "true or false")
+        default: throw invalidField("ssl", "true or false")
         }
 
         switch members["password_encryption"] {
         case nil, .text("scram-sha-256"): wantsMD5 = false
         case .text("md5"): wantsMD5 = true
-        default: throw wrong("password_encryption", "scram-sha-256 or md5")
+        default: throw invalidField("password_encryption", "scram-sha-256 or md5")
         }
     }
 
     var server: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
 
-    /// The user with whom this one takes turns.
+    /// The name of the other user in an alternating pair.
     var alternateUser: String {
         let suffix = "_clone".utf8
         guard user.utf8.suffix(suffix.count).elementsEqual(suffix) else { return user + String(suffix) }
         return String(decoding: user.utf8.dropLast(suffix.count), as: UTF8.self)
     }
 
-    /// Byte by byte, as databases compare: `==` takes two spellings of one letter for the same.
-    func isOf(_ other: String) -> Bool { user.utf8.elementsEqual(other.utf8) }
+    /// Compares the user name byte by byte, as databases do; `==` treats canonically equivalent Unicode as equal.
+    func hasUser(_ other: String) -> Bool { user.utf8.elementsEqual(other.utf8) }
 
     private static func isHost(_ text: String) -> Bool {
         var address = in6_addr()

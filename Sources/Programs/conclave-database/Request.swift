@@ -1,6 +1,6 @@
 internal import FoundationEssentials
 
-/// What the runner asks for.
+/// The request that the runner writes to standard input.
 struct Request: Decodable {
     enum Users: String, Decodable { case single, alternating }
     enum Action: String, Decodable { case set, test, check }
@@ -8,16 +8,16 @@ struct Request: Decodable {
     let engine: Engine
     let users: Users
     let action: Action
-    let current: SecretValue
-    let pending: SecretValue?
-    let previous: SecretValue?
-    /// Of the secret that `masterarn` names.
-    let administrator: SecretValue?
+    let current: DatabaseSecret
+    let pending: DatabaseSecret?
+    let previous: DatabaseSecret?
+    /// The value of the secret that `masterarn` names.
+    let administrator: DatabaseSecret?
     /// For Valkey: the secret's newest versions, whose passwords a rotation may remove.
-    let versions: [SecretValue]?
+    let versions: [DatabaseSecret]?
 
     init(json: Data) throws(Failure) {
-        // The decoder's own words may quote the input.
+        // Discard the decoder's error, which may quote the input.
         guard let request = try? JSONDecoder().decode(Request.self, from: json) else {
             throw Failure(.request, "it must be a JSON object with engine, users, action and current")
         }
@@ -28,7 +28,7 @@ struct Request: Decodable {
 enum Engine: String, Decodable {
     case postgresql, mysql, valkey
 
-    /// What a secret may call it.
+    /// The accepted values of a secret's `engine` member.
     var names: [String] {
         switch self {
         case .postgresql: ["postgres", "postgresql", "aurora-postgresql", "redshift"]
@@ -46,8 +46,9 @@ enum Engine: String, Decodable {
     }
 }
 
-/// The JSON of one version, not checked yet: a previous version that is of no use must not stop a rotation.
-struct SecretValue: Decodable {
+/// The JSON of one secret version. It is not validated on decoding, since an unusable previous version must not block a
+/// rotation.
+struct DatabaseSecret: Decodable {
     enum Member: Decodable {
         case text(String), number(Int), flag(Bool), other
 
@@ -56,10 +57,10 @@ struct SecretValue: Decodable {
         }
     }
 
-    /// Without those that are null.
+    /// The JSON members, except null ones.
     let members: [String: Member]
 
-    /// Redshift speaks PostgreSQL's protocol, and so has its functions.
+    /// Redshift uses PostgreSQL's protocol, so the PostgreSQL rotation functions handle it.
     var isRedshift: Bool { if case .text("redshift") = members["engine"] { true } else { false } }
 
     init(from decoder: any Decoder) {

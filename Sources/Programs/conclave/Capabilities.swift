@@ -16,8 +16,8 @@ internal import SecretsManager
 internal import SignIn
 internal import Watch
 
-extension Conclave: Program, SecretFollowing {
-    /// Everything that the program can do. A node starts them in this order, and closes them in the opposite one.
+extension Conclave: Program, SecretObserverProvider {
+    /// All capabilities of the program. A node starts them in this order and closes them in reverse order.
     static var capabilities: [any Capability.Type] {
         [
             ProvidersCapability.self,
@@ -40,5 +40,5 @@ extension Conclave: Program, SecretFollowing {
     }
 
     static var statusFlags: [StatusFlag] { [RotationCapability.pauseFlag] }
-    static var secretFollowers: [any SecretFollower] { [RotationFollower(), ReplicasFollower()] }
+    static var secretObservers: [any SecretObserver] { [RotationSecretObserver(), ReplicasFollower()] }
 }

@@ -12,7 +12,8 @@ internal import Telemetry
 internal import struct Raft.Membership
 internal import struct Raft.NodeID
 
-/// For a cluster that has lost its majority for good. Without ``acceptsLoss`` it changes nothing.
+/// `conclave cluster recover`: recovers a cluster that has permanently lost its quorum. Changes nothing without
+/// ``acceptsLoss``.
 struct ClusterRecover: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "recover", abstract: "After the loss of a majority: show a surviving node's log position, and make that node the only member.",
@@ -41,16 +42,16 @@ struct ClusterRecover: AsyncParsableCommand {
         let identity = try NodeIdentity.read(from: directory.identityFile, keyring: keyring)
         let store: StateStore
         do {
-            if let verdict = DamageRecord(in: directory), verdict.repair == nil { throw StateDamage(cause: verdict.cause) }
+            if let damageRecord = DamageRecord(in: directory), damageRecord.repair == nil { throw StateDamage(cause: damageRecord.cause) }
             store = try directory.openStore(keyring: keyring, region: try directory.region(), schema: Conclave.schema)
         } catch let damage as StateDamage {
             throw CommandFailure(description: "\(damage); recover another node, or use 'conclave operator snapshot restore --salvage'")
         }
         let data = try NodeData(directory: directory, store: store, node: identity.node, reserveFreeByteCount: 0)
-        guard let own = try data.store.node(identity.node) else {
+        guard let ownRecord = try data.store.node(identity.node) else {
             throw CommandFailure(description: "node \(identity.node) never caught up with its cluster; recover another one, or restore a snapshot")
         }
-        guard own.state == .active else {
+        guard ownRecord.state == .active else {
             throw CommandFailure(description: "node \(identity.node) was removed from the cluster; recover another one")
         }
         let refounding = Refounding(data)
@@ -58,14 +59,14 @@ struct ClusterRecover: AsyncParsableCommand {
         let others = try data.store.nodes().filter { $0.id != identity.node && survey.membership.isVoter($0.id) }
         let answering = try await PeerProbe.answering(among: others, identity: identity, version: Release.version, logger: .quiet)
         let plan = RecoveryPlan(identity.node, survey, answering: answering)
-        if let obstacle = plan.obstacle, acceptsLoss { throw CommandFailure(description: obstacle) }
+        if let obstacle = plan.blockedReason, acceptsLoss { throw CommandFailure(description: obstacle) }
         if acceptsLoss { try await refounding.takeOver(at: WallClock.now) }
-        let start = directory.startCommand(sealKeyFile: sealPath, api: own.apiAddress, peers: own.peerAddress)
+        let start = directory.startCommand(sealKeyFile: sealPath, api: ownRecord.apiAddress, peers: ownRecord.peerAddress)
         FileHandles.print(format == .json ? JSONText.line(plan.report(isRecovered: acceptsLoss)) : plan.text(isRecovered: acceptsLoss, start: start))
     }
 }
 
-/// What is known before a recovery, and whether it may be.
+/// The facts gathered before a recovery, and whether the recovery is allowed.
 struct RecoveryPlan {
     private let node: NodeID
     private let survey: Refounding.Survey
@@ -77,8 +78,8 @@ struct RecoveryPlan {
         self.answering = answering
     }
 
-    /// Why this node must not be made the only member; nil if it may.
-    var obstacle: String? {
+    /// Why this node must not be made the only member; nil if recovery is allowed.
+    var blockedReason: String? {
         let membership = survey.membership
         if membership.allVoters == [node] { return "node \(node) is the only member already; start it" }
         let alive = answering + [node]
@@ -100,7 +101,7 @@ struct RecoveryPlan {
         let isDamaged: Bool
         let voters: [UInt64]
         let answering: [UInt64]
-        /// Why not to recover.
+        /// Why recovery is not allowed; nil if it is.
         let obstacle: String?
         let isRecovered: Bool
     }
@@ -108,7 +109,7 @@ struct RecoveryPlan {
     func report(isRecovered: Bool) -> Report {
         Report(
             node: node.raw, lastEntry: Report.Position(term: survey.last.term.raw, index: survey.last.index.raw), committed: survey.commit.raw,
-            isDamaged: survey.isDamaged, voters: survey.membership.allVoters.map(\.raw), answering: answering.map(\.raw), obstacle: obstacle,
+            isDamaged: survey.isDamaged, voters: survey.membership.allVoters.map(\.raw), answering: answering.map(\.raw), obstacle: blockedReason,
             isRecovered: isRecovered)
     }
 
@@ -124,13 +125,13 @@ struct RecoveryPlan {
         let facts = """
             Node \(node): last entry is index \(survey.last.index) of term \(survey.last.term); committed for certain up to \(survey.commit).
             Voters: \(Self.list(survey.membership.allVoters)). Answering now: \(answering.isEmpty ? "none" : Self.list(answering)).
-            \(survey.isDamaged ? "The log is damaged: entries that this node had confirmed are missing behind its end.\n" : "")
+            \(survey.isDamaged ? "The log is damaged: entries that this node had confirmed are missing from its end.\n" : "")
             """
-        if let obstacle { return facts + "\n\(obstacle.prefix(1).uppercased())\(obstacle.dropFirst()).\n" }
+        if let blockedReason { return facts + "\n\(blockedReason.prefix(1).uppercased())\(blockedReason.dropFirst()).\n" }
         return facts + """
 
             If the other voters are lost for good: run this on every survivor, and choose the one with the highest term, then the highest index.
-            You may lose writes that were confirmed but are stored only on the lost nodes. Writes behind entry \(survey.commit) that were never \
+            You may lose writes that were confirmed but are stored only on the lost nodes. Writes after entry \(survey.commit) that were never \
             confirmed may appear.
             To make this node the only member, add --accept-data-loss. Nothing was changed yet.
 

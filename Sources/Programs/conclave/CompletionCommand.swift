@@ -34,18 +34,18 @@ struct CompletionCommand: ParsableCommand {
             let script = shell.script
             return FileHandles.print(format == .json ? JSONText.line(Report(shell: shell.rawValue, script: script)) : script)
         }
-        guard let shell = shell ?? Variables.text("SHELL")?.split(separator: "/").last.flatMap({ Shell(rawValue: String($0)) }) else {
+        guard let shell = shell ?? EnvironmentVariables.text("SHELL")?.split(separator: "/").last.flatMap({ Shell(rawValue: String($0)) }) else {
             throw ValidationError("$SHELL is not bash, zsh or fish; name the shell: conclave completion --install SHELL")
         }
         let file = try shell.startupFile()
-        let changed = try Self.append(shell.loader, to: file)
+        let changed = try Self.append(shell.startupLine, to: file)
         let sentence = changed ? "Added completion to \(file). It works in every new shell." : "\(file) loads the completion already."
         FileHandles.print(format == .json ? JSONText.line(Report(shell: shell.rawValue, file: file, changed: changed)) : sentence + "\n")
     }
 
-    /// Writes in place, because a startup file is often a link into a repository.
+    /// Appends in place instead of replacing the file, because a startup file is often a link into a repository.
     ///
-    /// - Returns: False if the file has the line already.
+    /// - Returns: False if the file already contains the line.
     private static func append(_ line: String, to path: String) throws -> Bool {
         let text = access(path, F_OK) == 0 ? try TextFile.read(path) : ""
         guard !text.split(whereSeparator: \.isNewline).contains(line[...]) else { return false }
@@ -64,8 +64,9 @@ struct CompletionCommand: ParsableCommand {
 enum Shell: String, ExpressibleByArgument, CaseIterable {
     case bash, zsh, fish
 
-    /// Bash cuts words at `=`, `:` and `@`, and ArgumentParser's script counts each piece as an argument. This function joins the pieces first.
-    private static let bashWords = #"""
+    /// Bash splits words at `=`, `:` and `@`, and ArgumentParser's script treats each piece as an argument. This
+    /// wrapper rejoins the pieces first.
+    private static let bashWrapper = #"""
         _conclave_whole_words() {
             local rest="${COMP_LINE:0:COMP_POINT}" piece word
             local -a whole=()
@@ -92,14 +93,15 @@ enum Shell: String, ExpressibleByArgument, CaseIterable {
 
     var script: String {
         switch self {
-        case .bash: Conclave.completionScript(for: .bash) + "\n\n" + Self.bashWords
+        case .bash: Conclave.completionScript(for: .bash) + "\n\n" + Self.bashWrapper
         case .zsh: Conclave.completionScript(for: .zsh) + "\n"
-        case .fish: Conclave.completionScript(for: .fish).split(separator: "\n", omittingEmptySubsequences: false).map(Self.guarded).joined()
+        case .fish: Conclave.completionScript(for: .fish).split(separator: "\n", omittingEmptySubsequences: false).map(Self.addingFishGuard).joined()
         }
     }
 
-    /// Fish tests the condition of every option of every command, which takes seconds. A cheap test of the command's words comes first.
-    private static func guarded(_ line: Substring) -> String {
+    /// Prepends a cheap test of the command's words to a fish completion rule. Otherwise fish evaluates the condition
+    /// of every option of every command, which takes seconds.
+    private static func addingFishGuard(_ line: Substring) -> String {
         let start = "complete -c 'conclave' "
         let quoted = line.split(separator: "\"", maxSplits: 2)
         guard line.hasPrefix(start + "-n "), quoted.count == 3 else { return line + "\n" }
@@ -107,8 +109,9 @@ enum Shell: String, ExpressibleByArgument, CaseIterable {
         return "\(start)-n 'string match -qr -- \"\(words) \" (commandline -pc)' \(line.dropFirst(start.count))\n"
     }
 
-    /// Asks the program for its script at each start of the shell, so that completion follows upgrades.
-    var loader: String {
+    /// The line for the startup file. It regenerates the script whenever a shell starts, so that completion stays
+    /// current across upgrades.
+    var startupLine: String {
         switch self {
         case .bash: #"if command -v conclave >/dev/null; then eval "$(conclave completion bash)"; fi"#
         case .zsh:
@@ -119,11 +122,11 @@ enum Shell: String, ExpressibleByArgument, CaseIterable {
     }
 
     func startupFile() throws(CommandFailure) -> String {
-        guard let home = Variables.text("HOME") else { throw CommandFailure(description: "HOME is not set; set it to your home directory") }
+        guard let home = EnvironmentVariables.text("HOME") else { throw CommandFailure(description: "HOME is not set; set it to your home directory") }
         return switch self {
         case .bash: home + "/.bashrc"
-        case .zsh: (Variables.text("ZDOTDIR") ?? home) + "/.zshrc"
-        case .fish: (Variables.text("XDG_CONFIG_HOME") ?? home + "/.config") + "/fish/completions/conclave.fish"
+        case .zsh: (EnvironmentVariables.text("ZDOTDIR") ?? home) + "/.zshrc"
+        case .fish: (EnvironmentVariables.text("XDG_CONFIG_HOME") ?? home + "/.config") + "/fish/completions/conclave.fish"
         }
     }
 }

@@ -23,7 +23,7 @@ struct Conclave: AsyncParsableCommand, Sendable {
         version: Release.version,
         subcommands: sorted(
             [
-                DevCommand.self, Serve.self, Check.self, StatusCommand.self, ClusterGroup.self, AgentCommands.self, FunctionGroup.self,
+                DevCommand.self, ServeCommand.self, CheckCommand.self, StatusCommand.self, ClusterGroup.self, AgentCommands.self, FunctionGroup.self,
                 ImportCommands.self, LoginCommand.self, LogoutCommand.self, OperatorGroup.self, SecretGroup.self,
                 RenderCommand.self, RunCommand.self, CompletionCommand.self,
             ] + capabilities.flatMap { $0.commands },
@@ -31,7 +31,7 @@ struct Conclave: AsyncParsableCommand, Sendable {
 
     static func main() async {
         let startsProgram = RunCommand.rememberStart()
-        // Before the first key is read, and before anything else can have opened a file.
+        // Harden the process before any key is read or any file is opened.
         ProcessHardening.apply(keepsHardCoreLimit: startsProgram)
         signal(SIGPIPE, SIG_IGN)
         do {
@@ -42,9 +42,9 @@ struct Conclave: AsyncParsableCommand, Sendable {
                 try command.run()
             }
         } catch {
-            // An error may quote users' text, so ArgumentParser does not print it.
+            // An error may quote user-supplied text, so it is printed here instead of by ArgumentParser.
             let arguments = Array(Swift.CommandLine.arguments.dropFirst())
-            let refusal = (error as? ValidationError).map { HelpText.refusal($0, of: arguments, under: Self.self) }
+            let refusal = (error as? ValidationError).map { HelpText.usageError($0, of: arguments, under: Self.self) }
             let (message, status) = (refusal ?? fullMessage(for: error, columns: nil), exitCode(for: error))
             let text = status.isSuccess ? HelpText.endingWithExample(message, of: Self.self) : message
             if !text.isEmpty { _ = FileHandles.write(text + "\n", to: status.isSuccess ? STDOUT_FILENO : STDERR_FILENO) }
@@ -57,9 +57,9 @@ struct Conclave: AsyncParsableCommand, Sendable {
         do {
             return try await asyncParseAsRoot()
         } catch let error where message(for: error).hasPrefix("Unknown option '--endpoint-url") {
-            throw ValidationError("--endpoint-url does not apply: \(DataDirectory.nodeOnly), with --data-dir")
+            throw ValidationError("--endpoint-url does not apply: \(DataDirectory.nodeOnlyHint), with --data-dir")
         } catch let error where !exitCode(for: error).isSuccess {
-            let suggestion = CommandSuggestion.sentence(for: Array(Swift.CommandLine.arguments.dropFirst()), of: Self.self)
+            let suggestion = CommandSuggestion.message(for: Array(Swift.CommandLine.arguments.dropFirst()), of: Self.self)
             throw suggestion.map { ValidationError($0) } ?? error
         }
     }
@@ -91,9 +91,9 @@ struct FunctionGroup: AsyncParsableCommand {
         subcommands: FunctionCommands.all + [RunnerCommand.self])
 }
 
-/// Puts commands into the order of `--help`. Those that `names` leaves out come last.
+/// Sorts commands into the order shown by `--help`. Commands missing from `names` come last.
 private func sorted(_ commands: [any ParsableCommand.Type], as names: String) -> [any ParsableCommand.Type] {
     let order = names.split(separator: " ").map(String.init)
-    func place(_ command: any ParsableCommand.Type) -> Int { command.configuration.commandName.flatMap(order.firstIndex(of:)) ?? order.count }
-    return commands.sorted { place($0) < place($1) }
+    func rank(_ command: any ParsableCommand.Type) -> Int { command.configuration.commandName.flatMap(order.firstIndex(of:)) ?? order.count }
+    return commands.sorted { rank($0) < rank($1) }
 }

@@ -1,13 +1,15 @@
 internal import ArgumentParser
 
-/// ArgumentParser prints a command's discussion before its options, and wraps it. An example belongs at the end, and must stay one line.
+/// Adjusts ArgumentParser's help output. ArgumentParser wraps a command's discussion and prints it before the options,
+/// but an example belongs at the end and must stay on one line.
 enum HelpText {
-    /// Begins the last paragraph of a discussion. `Deploy/manual.py` looks for it, too.
+    /// Starts the last paragraph of a discussion. `Deploy/manual.py` also searches for this text.
     private static let marker = "Example:\n"
     private static let usage = "\n\nUSAGE: "
 
-    /// ArgumentParser gives the usage of `root` for an error that its parser has not thrown. This gives that of the subcommand.
-    static func refusal(_ error: ValidationError, of arguments: [String], under root: any ParsableCommand.Type) -> String {
+    /// Formats a validation error with the subcommand's usage. ArgumentParser would show the usage of `root` for an
+    /// error thrown outside its parser.
+    static func usageError(_ error: ValidationError, of arguments: [String], under root: any ParsableCommand.Type) -> String {
         var (command, path) = (root, root._commandName)
         for word in arguments {
             let subcommands = command.configuration.subcommands
@@ -17,7 +19,7 @@ enum HelpText {
         return "Error: \(error.message)\nUsage: \(root.usageString(for: command))\n  See '\(path) --help' for more information."
     }
 
-    /// - Parameter text: What ArgumentParser prints for a command under `root`. Any other text comes back unchanged.
+    /// - Parameter text: ArgumentParser's help for a command under `root`. Any other text is returned unchanged.
     static func endingWithExample(_ text: String, of root: any ParsableCommand.Type) -> String {
         guard let usage = text.firstRange(of: usage), let wrapped = text[..<usage.lowerBound].firstRange(of: "\n\n" + marker) else { return text }
         var command = root

@@ -14,33 +14,33 @@ internal import Operator
 internal import Processes
 internal import Telemetry
 
-/// The first start of a node that joins a cluster: it asks a member to be let in, and writes what it is told to its data directory.
+/// The first start of a node that joins a cluster: it requests admission from a member and writes the grant to its data
+/// directory.
 ///
-/// Safe to be killed at any point: the next start asks again with the same key and gets the same answer.
+/// Crash-safe: the next start repeats the request with the same key and gets the same grant.
 struct NodeJoin {
-    /// How often a join is tried that may succeed later.
+    /// Maximum attempts while the join fails with a retryable error.
     private static let attemptsMax = 30
-    /// Between two attempts.
-    private static let pause = Swift.Duration.seconds(2)
+    private static let retryInterval = Swift.Duration.seconds(2)
 
     let settings: ServeSettings
     let directory: DataDirectory
     let logger: Logger
     let process: ProcessEvents
 
-    /// - Returns: False when the node was told to stop before it was let in.
+    /// - Returns: False if the node was asked to stop before it was admitted.
     func run() async throws -> Bool {
         guard try await waitForAuthorityFile() else { return false }
-        // What an operator gave is checked before anything is made.
-        _ = try Self.pass(settings)
-        let description = try description()
-        // An attempt that fails leaves its key for the next one, so it is never undone.
-        _ = try NodeMaking(in: directory, sealKeyFile: settings.sealKeyFile)
+        // Validate the operator's input before creating anything.
+        _ = try Self.loadCredential(settings)
+        let joiningNode = try describeNode()
+        // Never undo the directory setup: a failed attempt leaves its key for the next one.
+        _ = try NodeDirectorySetup(in: directory, sealKeyFile: settings.sealKeyFile)
         if !PrivateFile.exists(settings.sealKeyFile) { try SealKey.createKeyFile(at: settings.sealKeyFile) }
         let seal = try SealKey(keyFile: settings.sealKeyFile)
         let key = try PendingJoinKey.loadOrMake(path: directory.pendingJoinKeyFile, seal: seal)
-        guard let grant = try await ask(key, description) else { return false }
-        // The keyring file marks a directory as a node's, so everything else is in place before it gets its name.
+        guard let grant = try await requestGrant(key, joiningNode) else { return false }
+        // The keyring file marks the directory as holding a node, so it is renamed into place last.
         let draft = directory.keyringFile + ".draft"
         unlink(draft)
         let keyring = try Keyring.importFromJoin(grant.keyring, seal: seal, path: draft)
@@ -55,40 +55,42 @@ struct NodeJoin {
         return true
     }
 
-    private func ask(_ key: PrivateKey, _ node: JoiningNode) async throws -> JoinGrant? {
+    private func requestGrant(_ key: PrivateKey, _ node: JoiningNode) async throws -> JoinGrant? {
         var attempt = 1
         while true {
             guard try await waitForAuthorityFile() else { return nil }
-            // Anew each time: the token of a pod is good for some minutes only, and Kubernetes writes the next one into the file.
-            let pass = try Self.pass(settings)
+            // Re-read on every attempt: a pod's token is valid for only minutes, and Kubernetes refreshes the file.
+            let pass = try Self.loadCredential(settings)
             let client = JoinClient(pass: pass, key: key, node: node, group: MultiThreadedEventLoopGroup.singleton, logger: logger)
             do throws(JoinError) {
                 return try await client.join(settings.joinAddresses, now: WallClock.now)
             } catch {
-                // Kubernetes would only start a pod again, and later each time.
+                // A pod retries without limit, since exiting would only make Kubernetes restart it with growing
+                // backoff.
                 guard error.mayPass, attempt < Self.attemptsMax || pass.isOfPod else { throw CommandFailure(description: "cannot join: \(error)") }
                 logger.notice("cannot join yet; retrying", metadata: ["reason": "\(error)"])
                 attempt += 1
-                guard try await rest() else { return nil }
+                guard try await sleepBeforeRetry() else { return nil }
             }
         }
     }
 
-    /// After a reinstall of the chart, the kubelet may show the former ConfigMap to the init container, and the new, empty one to the node.
+    /// Waits until the cluster's CA file is mounted. After the Helm chart is reinstalled, the kubelet may give the old
+    /// ConfigMap to the init container and the new, empty one to the node.
     ///
-    /// - Returns: False when the node was told to stop.
+    /// - Returns: False if the node was asked to stop.
     private func waitForAuthorityFile() async throws -> Bool {
-        guard try ChartPlan.given() != nil, let file = settings.joinAuthorityFile else { return true }
+        guard try ChartPlan.fromEnvironment() != nil, let file = settings.joinAuthorityFile else { return true }
         while access(file, F_OK) != 0 {
             logger.notice("the cluster's CA is not mounted yet; waiting", metadata: ["file": "\(file)"])
-            guard try await rest() else { return false }
+            guard try await sleepBeforeRetry() else { return false }
         }
         return true
     }
 
-    /// - Returns: False when the node was told to stop.
-    private func rest() async throws -> Bool {
-        let next = ContinuousClock.now + Self.pause
+    /// - Returns: False if the node was asked to stop.
+    private func sleepBeforeRetry() async throws -> Bool {
+        let next = ContinuousClock.now + Self.retryInterval
         while ContinuousClock.now < next {
             if process.isStopping { return false }
             try await Task.sleep(for: .milliseconds(50))
@@ -96,11 +98,11 @@ struct NodeJoin {
         return true
     }
 
-    /// What the node is let in by.
+    /// Loads the credential for joining: a join token, or a pod's service-account token.
     ///
-    /// - Throws: ``CommandFailure`` or `KeyringError` if nothing was given, or something else.
-    static func pass(_ settings: ServeSettings) throws -> JoinPass {
-        guard settings.joinTokenFile == nil, Variables.text(Variables.joinToken) == nil, let file = settings.joinIdentityFile else {
+    /// - Throws: ``CommandFailure`` or `KeyringError` if the credential is missing or invalid.
+    static func loadCredential(_ settings: ServeSettings) throws -> JoinPass {
+        guard settings.joinTokenFile == nil, EnvironmentVariables.text(EnvironmentVariables.joinToken) == nil, let file = settings.joinIdentityFile else {
             return .token(try token(settings))
         }
         guard let authorityFile = settings.joinAuthorityFile else {
@@ -119,27 +121,28 @@ struct NodeJoin {
         let text: SecretBytes
         if let file = settings.joinTokenFile {
             text = try PrivateFile.readText(file)
-        } else if let variable = Variables.secret(Variables.joinToken) {
+        } else if let variable = EnvironmentVariables.secret(EnvironmentVariables.joinToken) {
             text = variable
         } else {
             throw CommandFailure(
                 description: """
-                    no join token: put one into \(Variables.joinToken) or a file (--join-token-file); \
+                    no join token: put one into \(EnvironmentVariables.joinToken) or a file (--join-token-file); \
                     a member makes it with: conclave cluster token create
                     """)
         }
         guard let token = JoinToken(text: text) else {
-            let origin = settings.joinTokenFile.map { "the content of '\($0)'" } ?? "the value of \(Variables.joinToken)"
+            let origin = settings.joinTokenFile.map { "the content of '\($0)'" } ?? "the value of \(EnvironmentVariables.joinToken)"
             throw CommandFailure(description: "\(origin) is not a join token; a member makes one with: conclave cluster token create")
         }
         return token
     }
 
-    private func description() throws -> JoiningNode {
-        // Ports that the system is to choose are told to the cluster once they are known.
-        func known(_ port: Int) -> Int { port == 0 ? 1 : port }
-        guard let peerAddress = settings.peerAdvertise ?? NodeAddress(host: settings.peerHost, port: UInt16(known(settings.peerPort))),
-            let apiAddress = settings.apiAddress(port: known(settings.port))
+    private func describeNode() throws -> JoiningNode {
+        // Port 0 lets the system choose. Send a placeholder; the real port is announced to the cluster once it is
+        // known.
+        func portOrPlaceholder(_ port: Int) -> Int { port == 0 ? 1 : port }
+        guard let peerAddress = settings.peerAdvertise ?? NodeAddress(host: settings.peerHost, port: UInt16(portOrPlaceholder(settings.peerPort))),
+            let apiAddress = settings.apiAddress(port: portOrPlaceholder(settings.port))
         else { throw CommandFailure(description: "'\(settings.peerHost)' or '\(settings.host)' is not an address that others can dial") }
         return JoiningNode(peerAddress: peerAddress, apiAddress: apiAddress, version: Release.version)
     }

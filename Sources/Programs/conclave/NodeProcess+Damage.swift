@@ -16,21 +16,22 @@ internal import Telemetry
 internal import Threads
 internal import struct Raft.NodeID
 
-/// Every repair begins at a start. A running node that finds damage records it and restarts, which also drops all that it has cached.
+/// Repairs happen only at startup. A running node that finds damage records it and restarts, which also drops all its
+/// caches.
 extension NodeProcess {
-    /// Time to hand the leadership over, and to answer the requests in flight with a 503.
+    /// Allows time to transfer leadership and to answer in-flight requests with a 503.
     private static let restartDelayMicroseconds: UInt32 = 1_000_000
 
-    /// Verifies the state, and repairs it first if it is damaged.
+    /// Opens and verifies the state, repairing it first if it is damaged.
     ///
-    /// - Parameter records: Gets what the audit trail shall say of a repair.
-    /// - Returns: Nil when the node is to stop before it has a sound state.
+    /// - Parameter records: Receives the audit record of each repair.
+    /// - Returns: Nil if the node is asked to stop before its state is intact.
     func openVerifiedStore(
         _ keyring: Keyring, _ region: String, _ identity: NodeIdentity, _ process: ProcessEvents, records: inout [AuditRecord]
     ) async throws -> StateStore? {
         while true {
-            if let verdict = DamageRecord(in: directory), verdict.repair == nil {
-                guard let record = try await repair(verdict, keyring, region, identity, process) else { return nil }
+            if let damageRecord = DamageRecord(in: directory), damageRecord.repair == nil {
+                guard let record = try await repair(damageRecord, keyring, region, identity, process) else { return nil }
                 records.append(record)
             }
             let start = ContinuousClock.now
@@ -45,20 +46,20 @@ extension NodeProcess {
     }
 
     private func repair(
-        _ verdict: DamageRecord, _ keyring: Keyring, _ region: String, _ identity: NodeIdentity, _ process: ProcessEvents
+        _ damageRecord: DamageRecord, _ keyring: Keyring, _ region: String, _ identity: NodeIdentity, _ process: ProcessEvents
     ) async throws -> AuditRecord? {
         var configuration = memberConfiguration(try directory.nodeSettings(keyring: keyring, node: identity.node), identity)
         configuration.close = { [directory] number in
-            guard (try? Closing(of: directory).close(number)) != nil else { return false }
+            guard (try? CloseMarker(of: directory).close(number)) != nil else { return false }
             process.stop(.closed)
             return true
         }
-        let repair = try NodeRepair(verdict, in: directory, configuration, findings: findings, logger: logger)
+        let repair = try NodeRepair(damageRecord, in: directory, configuration, findings: findings, logger: logger)
         let admin = try await AdminServer.start(at: directory.adminSocket, group: MultiThreadedEventLoopGroup.singleton) { line, _ in
             await repair.answer(line)
         }
-        let ops = try await startOps(repair.responder, OpenFileShares(settings, logger: .quiet))
-        let record = try await Self.listening("peer-listen", settings.peerHost, settings.peerPort) {
+        let ops = try await startOpsServer(repair.responder, FileDescriptorBudget(settings, logger: .quiet))
+        let record = try await Self.startListener("peer-listen", settings.peerHost, settings.peerPort) {
             try await repair.run(keyring: keyring, region: region, process)
         }
         unlink(directory.opsAddressFile)
@@ -67,7 +68,8 @@ extension NodeProcess {
         return record
     }
 
-    /// Called when the node begins to serve. The state was just verified, so an earlier crash has another cause, and would repeat.
+    /// Called when the node starts serving. If it has crashed before, restarts stay off: the state was just verified,
+    /// so the crash had another cause and would repeat.
     func enableRestartAfterCrash() {
         guard unlink(directory.crashMarkerFile) == 0 else { return ProcessRestart.enableAfterStateCrash(marker: directory.crashMarkerFile) }
         logger.critical("the node has crashed although its state file is sound; report this fault, since the next crash will end the process")
@@ -79,7 +81,8 @@ extension NodeProcess {
         try DamageRecord(damage, chosenSource: source?.raw, after: DamageRecord(in: directory), at: WallClock.now).write(in: directory)
     }
 
-    /// For a running node. It does not shut down in order, since whatever waits for the damaged state would wait for ever.
+    /// Records the damage and restarts a running node. Skips the graceful shutdown, since anything that waits on the
+    /// damaged state would hang.
     func restart(after damage: StateDamage, source: NodeID?, _ process: ProcessEvents) {
         do { try record(damage, source: source) } catch {
             logger.error("the damage cannot be recorded; the next start verifies the state again", metadata: ["error": "\(error)"])

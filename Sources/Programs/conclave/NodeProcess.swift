@@ -27,115 +27,115 @@ internal import Telemetry
 internal import struct Raft.Membership
 internal import struct Raft.NodeID
 
-/// A node from its start to its stop.
+/// Runs a node from startup to shutdown.
 struct NodeProcess {
     let settings: ServeSettings
     let directory: DataDirectory
     let logger: Logger
     private let certificate = ServedCertificate()
     private let clientTrust = ClientTrust()
-    private let api = APIPresence()
-    let findings: FindingBoard
+    private let api = APIListenerState()
+    let findings: FindingRegistry
 
     init(_ settings: ServeSettings) {
         self.settings = settings
         directory = DataDirectory(path: settings.dataDirectory)
         let level = settings.logLevel
         logger = Logger(label: "conclave") { _ in JSONLogHandler(logLevel: level) }
-        // Five seconds still outlast one failed check of the snapshot directory.
-        findings = FindingBoard(logger: logger, graceMax: settings.takesShortSchedules ? .seconds(5) : nil)
+        // Five seconds is still longer than one failed check of the snapshot directory.
+        findings = FindingRegistry(logger: logger, graceMax: settings.takesShortSchedules ? .seconds(5) : nil)
     }
 
-    /// Opens the data, serves until a signal asks for the stop, and closes the data.
+    /// Opens the data directory, serves until asked to stop, and shuts down.
     func run() async throws {
         let process = ProcessEvents()
         ProcessRestart.prepare()
-        let slips = Variables.unknown(among: Variables.names, settings: ServeSettings.names).map { Logger.MetadataValue.string($0) }
-        if !slips.isEmpty { logger.warning("environment variables that are no settings are ignored", metadata: ["variables": .array(slips)]) }
-        // Before the node joins or opens anything.
-        _ = try ChartPlan.given()
+        let unknownVariables = EnvironmentVariables.unknown(among: EnvironmentVariables.names, settings: ServeSettings.names).map { Logger.MetadataValue.string($0) }
+        if !unknownVariables.isEmpty { logger.warning("environment variables that are not settings are ignored", metadata: ["variables": .array(unknownVariables)]) }
+        // Validate the Helm chart's plan and the certificate before the node joins or opens anything.
+        _ = try ChartPlan.fromEnvironment()
         if let files = settings.certificateFiles { _ = try NodeCertificate.load(certificate: files.certificate, key: files.key) }
-        if !directory.holdsNode, !settings.joinAddresses.isEmpty {
+        if !directory.hasNode, !settings.joinAddresses.isEmpty {
             let join = NodeJoin(settings: settings, directory: directory, logger: logger, process: process)
             guard try await join.run() else { return logger.notice("stopped") }
         } else {
             try directory.lock()
         }
         for file in [directory.addressFile, directory.opsAddressFile] { unlink(file) }
-        guard case (let keyring, var opening)? = try await openKeyring(process) else { return logger.notice("stopped") }
+        guard case (let keyring, var startupRecords)? = try await openKeyring(process) else { return logger.notice("stopped") }
         let region = try directory.region()
         let identity = try NodeIdentity.read(from: directory.identityFile, keyring: keyring)
-        try directory.mendAuthorityCertificate(identity.authorityPEM)
-        guard let store = try await openVerifiedStore(keyring, region, identity, process, records: &opening) else {
+        try directory.repairAuthorityCertificate(identity.authorityPEM)
+        guard let store = try await openVerifiedStore(keyring, region, identity, process, records: &startupRecords) else {
             if process.stopCause == .closed { try ProcessRestart.now() }
             if case .node(let reason) = process.stopCause { throw CommandFailure(description: reason) }
             return logger.notice("stopped")
         }
         let data = try NodeData(directory: directory, store: store, node: identity.node, reserveFreeByteCount: settings.reserveFreeByteCount)
-        let work = EventLoopWork()
-        // Never shut down: the look-up of a peer's name may end after everything else.
-        let nodeGroup = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: work)
-        // These three are needed from the first message of a peer on, before a capability can start.
+        let taskCounter = EventLoopTaskCounter()
+        // This group is never shut down, since a DNS lookup for a peer may finish after everything else.
+        let nodeGroup = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: taskCounter)
+        // These three are needed as soon as the first peer message arrives, which is before capabilities start.
         let regions = RegionListener(store: store, group: MultiThreadedEventLoopGroup.singleton)
         let trail = try settings.audit.map { try Trail(of: identity.node, in: directory, $0, store: store, keyring: keyring, logger: logger) }
-        let closer = NodeCloser(closing: Closing(of: directory), store: store, trail: trail, process: process, logger: logger)
-        // At once if the trail is known to be on: the start may still fail.
-        let isOn = trail?.recording.isOn == true
-        for record in opening where isOn { _ = trail?.append(record, on: nodeGroup.next()) }
+        let closer = NodeCloser(closing: CloseMarker(of: directory), store: store, trail: trail, process: process, logger: logger)
+        // If auditing is known to be on, write the startup records now, since startup may still fail.
+        let isAuditOn = trail?.recording.isOn == true
+        for record in startupRecords where isAuditOn { _ = trail?.append(record, on: nodeGroup.next()) }
         let member: ClusterMember
         do { member = try await start(data, identity, regions, trail, closer, on: nodeGroup.next(), process) } catch let damage as StateDamage {
-            // Only the log can tell that a sound state is too old.
+            // Only the log can reveal that an otherwise intact state is too old.
             try record(damage)
             try ProcessRestart.now()
         }
         let copier = TrailCopier(
             member: member, store: store, trail: trail, in: directory, retention: settings.auditRetention,
             reserveByteCount: settings.reserveFreeByteCount, logger: logger)
-        let audit = await startAudit(trail, isOn ? [] : opening, copier)
-        var prepared: [any Sendable] = [regions, closer, SealKeys(keyFile: settings.sealKeyFile, clusterID: keyring.clusterID), settings.backups]
+        let audit = await startAudit(trail, isAuditOn ? [] : startupRecords, copier)
+        var prepared: [any Sendable] = [regions, closer, SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: keyring.clusterID), settings.backups]
         prepared.append(copier)
         if let audit { prepared.append(audit) }
         let node = NodeContext(
             member: member, store: store, directory: directory, trail: trail, counters: RequestCounters(services: Conclave.services),
             flags: Conclave.statusFlags, findings: findings, prepared: prepared, logger: logger)
-        try await run(node, identity, audit, work, process)
+        try await run(node, identity, audit, taskCounter, process)
         await member.close()
         if process.stopCause == .closed { try ProcessRestart.now() }
         if case .node = process.stopCause {
-            // Best effort: without the file, the other nodes tell it again at its next start.
+            // Best effort: without the marker file, the other nodes report the removal again at the next start.
             if try store.node(identity.node)?.state != .active { try? TextFile.write("", to: directory.removedMarkerFile) }
-            try makeRoomForNextNode()
+            try setAsideRemovedNodeData()
         }
         logger.notice("stopped")
     }
 
-    /// Starts the capabilities and the listeners, serves until the stop, and closes them.
+    /// Starts the capabilities and listeners, serves until asked to stop, and closes them.
     private func run(
-        _ node: NodeContext, _ identity: NodeIdentity, _ audit: NodeAudit?, _ work: EventLoopWork, _ process: ProcessEvents
+        _ node: NodeContext, _ identity: NodeIdentity, _ audit: NodeAudit?, _ taskCounter: EventLoopTaskCounter, _ process: ProcessEvents
     ) async throws {
         let capabilities = Conclave.capabilities.map { $0.init(on: node) }
         let handler = AdminHandler(node, capabilities: capabilities)
-        let admin = try await AdminServer.start(at: directory.adminSocket, group: MultiThreadedEventLoopGroup.singleton, shortcut: node.rescue) {
+        let admin = try await AdminServer.start(at: directory.adminSocket, group: MultiThreadedEventLoopGroup.singleton, shortcut: node.answerWhileDiskHangs) {
             await handler.answer($0, on: $1)
         }
-        let watch = FindingWatch(node, capabilities: capabilities, certificate: certificate)
-        let shares = OpenFileShares(settings, logger: logger)
-        let pages = OpsPages(node: node, capabilities: capabilities, certificate: certificate, api: api, work: work)
-        let ops = try await startOps(OpsResponder(health: { pages.health }, metrics: { pages.metrics }), shares)
-        if let record = try await clusterRecord(node.store, with: identity, process) {
-            await audit?.learnSwitch()
-            let services = makeServices(node, capabilities, audit?.recorder, shares)
+        let watch = FindingMonitor(node, capabilities: capabilities, certificate: certificate)
+        let budget = FileDescriptorBudget(settings, logger: logger)
+        let pages = OpsPages(node: node, capabilities: capabilities, certificate: certificate, api: api, work: taskCounter)
+        let ops = try await startOpsServer(OpsResponder(health: { pages.health }, metrics: { pages.metrics }), budget)
+        if let record = try await waitForClusterRecord(node.store, with: identity, process) {
+            await audit?.awaitSwitchState()
+            let services = makeServices(node, capabilities, audit?.recorder, budget)
             let housekeeping = Housekeeping { services.everySecond() }
             let member = node.member
             let tasks: [any LeaderTask] = [Migrator(logger: logger), Rekeyer(member, logger: logger), AuthorityRotator(member, logger: logger)]
             await member.node.lead(with: capabilities.flatMap { $0.serve(services) } + tasks)
             node.open(services)
-            watch.hurry()
-            try await serveClients(node, services, record, shares, process)
+            watch.triggerRound()
+            try await serveClients(node, services, record, budget, process)
             await member.node.lead(with: [])
             housekeeping.close()
         } else {
-            explainStop(process)
+            logStopReason(process)
         }
         unlink(directory.opsAddressFile)
         await ops?.shutdown(grace: .seconds(1))
@@ -144,29 +144,29 @@ struct NodeProcess {
         for capability in capabilities.reversed() { await capability.close() }
     }
 
-    /// The one ``Services`` of the node: calls, the operator's requests and the leader's tasks share its caches.
-    private func makeServices(_ node: NodeContext, _ capabilities: [any Capability], _ recorder: CallRecorder?, _ shares: OpenFileShares) -> Services
+    /// Creates the node's single ``Services``, whose caches are shared by API calls, admin requests and leader tasks.
+    private func makeServices(_ node: NodeContext, _ capabilities: [any Capability], _ recorder: CallRecorder?, _ budget: FileDescriptorBudget) -> Services
     {
         let (log, clock) = (node.member.node, node.member.node.clock)
-        let components = capabilities.flatMap { $0.makeComponents() } + [LookDesk(on: node)]
+        let components = capabilities.flatMap { $0.makeComponents() } + [AdminQueryContext(on: node)]
         return Services(
             state: ReplicatedState(store: node.store, log: log, applier: log.applier, components: components, logger: logger),
-            offering: Conclave.services, requestsPerSecondMax: settings.requestsPerSecondMax, watchersMax: shares.watchers,
+            offering: Conclave.services, requestsPerSecondMax: settings.requestsPerSecondMax, watchersMax: budget.watchers,
             takesShortSchedules: settings.takesShortSchedules, recorder: recorder, clock: { clock.now })
     }
 
-    /// - Returns: The keys, and what the audit trail shall say of how they were opened; nil when the node is to stop before.
+    /// - Returns: The keyring and the audit records of how it was unsealed; nil if the node is asked to stop first.
     private func openKeyring(_ process: ProcessEvents) async throws -> (keyring: Keyring, records: [AuditRecord])? {
         let sealed = try SealedKeyring(path: directory.keyringFile)
-        let (keys, closing) = (SealKeys(keyFile: settings.sealKeyFile, clusterID: sealed.clusterID), Closing(of: directory))
+        let (keys, closing) = (SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: sealed.clusterID), CloseMarker(of: directory))
         if !closing.state.isClosed, let keyring = try await keys.openByFiles(sealed) { return (keyring, []) }
         let node = SealedNode(sealed, keys: keys, closing: closing, findings: findings, logger: logger)
         let admin = try await AdminServer.start(at: directory.adminSocket, group: MultiThreadedEventLoopGroup.singleton) {
-            Conclave.knowsRequest($0) ? await node.answer($0, on: $1) : .unknownRequest
+            Conclave.isKnownRequest($0) ? await node.answer($0, on: $1) : .unknownRequest
         }
-        // Second, so that a script can open the node as soon as /health says "sealed".
-        let ops = try await startOps(node.responder, OpenFileShares(settings, logger: .quiet))
-        // If the port is taken, the open node says so.
+        // Start this after the admin socket, so that a script can unseal the node as soon as /health reports "sealed".
+        let ops = try await startOpsServer(node.responder, FileDescriptorBudget(settings, logger: .quiet))
+        // Ignore a port conflict here; the node reports it once it is unsealed.
         let peers = try? await SealedListener(host: settings.peerHost, port: settings.peerPort, on: MultiThreadedEventLoopGroup.singleton.next())
         let opened = try await node.wait(process)
         await peers?.close()
@@ -176,22 +176,22 @@ struct NodeProcess {
         return opened
     }
 
-    private func startAudit(_ trail: Trail?, _ opening: [AuditRecord], _ copier: TrailCopier) async -> NodeAudit? {
+    private func startAudit(_ trail: Trail?, _ startupRecords: [AuditRecord], _ copier: TrailCopier) async -> NodeAudit? {
         guard let trail, let settings = settings.audit else {
             if Glibc.access(directory.auditDirectory, F_OK) == 0 {
                 logger.warning("this node has kept an audit trail, and now answers calls without a record; remove the setting audit")
             }
             return nil
         }
-        return await NodeAudit(trail, settings, opening: opening, beside: copier, in: directory, logger: logger)
+        return await NodeAudit(trail, settings, opening: startupRecords, beside: copier, in: directory, logger: logger)
     }
 
     private func start(
         _ data: NodeData, _ identity: NodeIdentity, _ regions: RegionListener, _ trail: Trail?, _ closer: NodeCloser, on eventLoop: any EventLoop,
         _ process: ProcessEvents
     ) async throws -> ClusterMember {
-        if let own = try data.store.node(identity.node), own.state != .active, try !mayStillVote(identity.node, data.store) {
-            try makeRoomForNextNode()
+        if let ownRecord = try data.store.node(identity.node), ownRecord.state != .active, try !canStillVote(identity.node, data.store) {
+            try setAsideRemovedNodeData()
             throw CommandFailure(
                 description: "node \(identity.node) was removed from the cluster and cannot come back; join again with an empty data directory")
         }
@@ -202,23 +202,24 @@ struct NodeProcess {
         if settings.takesShortSchedules { configuration.verificationInterval = .seconds(5) }
         configuration.onDamage = { restart(after: $0, source: $1, process) }
         configuration.joinAddresses = settings.joinAddresses
-        configuration.protocols = regions.protocols
-        configuration.guests = regions.guests
+        configuration.protocols = regions.channelInitializers
+        configuration.crossClusterProtocol = regions.linkProtocol
         configuration.close = { closer.close($0) }
-        configuration.updateClients = { [clientTrust, directory] in try await clientTrust.follow($0, in: directory) }
+        configuration.updateClients = { [clientTrust, directory] in try await clientTrust.apply($0, in: directory) }
         configuration.node.trail = trail
-        configuration.answerAudit = { await TrailQuestion.answer($0, from: trail) }
-        configuration.answerFindings = { [findings] in findings.encoded }
+        configuration.auditQueryHandler = { await TrailRequest.answer($0, from: trail) }
+        configuration.findingsQueryHandler = { [findings] in findings.encoded }
         let logger = logger
-        return try await Self.listening("peer-listen", settings.peerHost, settings.peerPort) {
+        return try await Self.startListener("peer-listen", settings.peerHost, settings.peerPort) {
             try await ClusterMember.start(
                 configuration, store: data.store, eventLoop: eventLoop, logger: logger,
                 fatal: { sentence in
                     logger.critical("the node stops at once", metadata: ["error": "\(sentence)"])
-                    // Not `exit`: nothing may run, and above all nothing may be acknowledged, after this.
+                    // Use `_exit` rather than `exit`: nothing may run after this, and above all nothing may be
+                    // acknowledged.
                     _exit(1)
                 },
-                // Each peer may say so.
+                // May be called several times, since each peer can report it.
                 ended: { process.stop(.node($0)) })
         }
     }
@@ -230,28 +231,31 @@ struct NodeProcess {
             peerAddress: settings.peerAdvertise, version: Release.version)
     }
 
-    /// A removed node votes until the membership has changed, and the others may need its vote for that very change.
-    private func mayStillVote(_ node: NodeID, _ store: StateStore) throws -> Bool {
+    /// A removed node keeps voting until the membership change commits, since the others may need its vote for that
+    /// very change.
+    private func canStillVote(_ node: NodeID, _ store: StateStore) throws -> Bool {
         guard !PrivateFile.exists(directory.removedMarkerFile), let stored = try store.committedMembership() else { return false }
         return Membership(encoded: stored.encoded)?.contains(node) == true
     }
 
-    /// After the node's removal. Under the Helm chart nobody empties its volume by hand, and the cluster may grow again.
-    private func makeRoomForNextNode() throws {
-        guard try ChartPlan.given() != nil else { return }
-        let place = try PodVolume(directory).setNodeAside()
-        logger.notice("the data of the removed node is set aside", metadata: ["directory": "\(place)"])
+    /// Under the Helm chart, moves a removed node's data aside: nobody empties the volume by hand, and the cluster may
+    /// scale up again.
+    private func setAsideRemovedNodeData() throws {
+        guard try ChartPlan.fromEnvironment() != nil else { return }
+        let path = try PodVolume(directory).setNodeAside()
+        logger.notice("the data of the removed node is set aside", metadata: ["directory": "\(path)"])
     }
 
-    /// Said once nothing else is said of serving clients, or a node that was removed would seem to go on.
-    private func explainStop(_ process: ProcessEvents) {
+    /// Logs why the node stops. Call it after the last log line about serving clients, or a removed node would appear
+    /// to keep running.
+    private func logStopReason(_ process: ProcessEvents) {
         if case .node(let reason) = process.stopCause { return logger.notice("the node stops", metadata: ["reason": "\(reason)"]) }
         if process.stopCause == .closed { return logger.warning("an operator closes the cluster") }
         logger.notice("stopping: another node takes the lead if this one has it; requests that have begun are finished")
     }
 
-    /// Says which address it is that the system does not give.
-    static func listening<Server>(_ setting: String, _ host: String, _ port: Int, _ start: () async throws -> Server) async throws -> Server {
+    /// Starts a listener, and turns a bind or DNS failure into an error that names the address and its setting.
+    static func startListener<Server>(_ setting: String, _ host: String, _ port: Int, _ start: () async throws -> Server) async throws -> Server {
         do {
             return try await start()
         } catch let error as IOError {
@@ -262,36 +266,38 @@ struct NodeProcess {
         }
     }
 
-    /// What the API's certificate is issued from; a node that has just joined waits until it has caught up with its own admission, as earlier
-    /// entries may name an authority that was dropped. Nil when the node is to stop before, as a removed node always is.
-    private func clusterRecord(_ store: StateStore, with identity: NodeIdentity, _ process: ProcessEvents) async throws -> ClusterRecord? {
-        var isSaid = false
+    /// Returns the cluster record from which the API certificate is issued. A node that has just joined first waits
+    /// until it has applied its own admission, since earlier entries may name a CA that has been dropped.
+    ///
+    /// - Returns: Nil if the node is asked to stop first, which always happens to a removed node.
+    private func waitForClusterRecord(_ store: StateStore, with identity: NodeIdentity, _ process: ProcessEvents) async throws -> ClusterRecord? {
+        var hasLogged = false
         while !process.isStopping {
-            let own = try store.node(identity.node)
-            if own?.state == .active, let record = try store.clusterRecord() { return record }
-            if !isSaid {
+            let ownRecord = try store.node(identity.node)
+            if ownRecord?.state == .active, let record = try store.clusterRecord() { return record }
+            if !hasLogged {
                 logger.notice(
-                    own == nil
+                    ownRecord == nil
                         ? "catching up with the cluster before clients are served"
                         : "this node is being removed; it serves no clients, and votes until the removal is complete")
             }
-            isSaid = true
+            hasLogged = true
             try await Task.sleep(for: .milliseconds(50))
         }
         return nil
     }
 
     private func serveClients(
-        _ node: NodeContext, _ services: Services, _ record: ClusterRecord, _ shares: OpenFileShares, _ process: ProcessEvents
+        _ node: NodeContext, _ services: Services, _ record: ClusterRecord, _ budget: FileDescriptorBudget, _ process: ProcessEvents
     ) async throws {
         let (member, store, counters, region) = (node.member, node.store, node.counters, node.store.scope.region)
         let issuedAt = try await member.certificateTime()
         let tls = TLSContextBox(try TLSContext.api(credential: try credential(record, store, at: issuedAt)))
-        let server = try await Self.listening("listen", settings.host, settings.port) {
+        let server = try await Self.startListener("listen", settings.host, settings.port) {
             try await HTTPServer.start(
-                serverConfiguration(shares), tls: tls, responder: responder(services, counters, region), logger: logger)
+                serverConfiguration(budget), tls: tls, responder: responder(services, counters, region), logger: logger)
         }
-        clientTrust.open(
+        clientTrust.setListener(
             ClientTrust.Listener(server: server, certificate: settings.certificateFiles == nil ? certificate : nil) { record in
                 guard let now = member.node.clock.trustedNow else { throw CommandFailure(description: "no majority confirms this node's clock") }
                 tls.replace(with: try TLSContext.api(credential: try credential(record, store, at: now.millisecondsSince1970 / 1_000)))
@@ -300,27 +306,29 @@ struct NodeProcess {
         enableRestartAfterCrash()
         if !process.isStopping { try announce(server, member) }
 
-        // After months without power, the certificate that was issued without a confirmed clock has already expired.
+        // Renew as soon as the clock is confirmed: after months without power, a certificate issued with an unconfirmed
+        // clock has already expired.
         member.node.clock.whenConfirmed { process.runHourlyWork() }
         await serve(until: process, tls, record, store, member.node.clock, issuedAt: issuedAt)
 
         api.isListening = false
-        explainStop(process)
+        logStopReason(process)
         unlink(directory.addressFile)
         let isClosing = process.stopCause == .closed
-        if !isClosing { await member.handOver() }
-        // A shutdown closes idle connections, perhaps just as a client sends. A pod has left its Service by now, so its clients can move on first.
-        if process.stopCause == .signal, (try? ChartPlan.given()) != nil { await server.retireConnections(idleGrace: .seconds(3)) }
+        if !isClosing { await member.resignLeadership() }
+        // Shutdown closes idle connections, which can race with a client's request. A pod has left its Service by now,
+        // so let its clients move to other nodes first.
+        if process.stopCause == .signal, (try? ChartPlan.fromEnvironment()) != nil { await server.retireConnections(idleGrace: .seconds(3)) }
         await server.shutdown(grace: isClosing ? .zero : .seconds(Int64(settings.shutdownGraceSeconds)))
     }
 
-    func startOps(_ responder: OpsResponder, _ shares: OpenFileShares) async throws -> HTTPServer? {
+    func startOpsServer(_ responder: OpsResponder, _ budget: FileDescriptorBudget) async throws -> HTTPServer? {
         guard let address = settings.opsAddress else { return nil }
         var configuration = HTTPServer.Configuration()
         configuration.host = address.host
         configuration.port = address.port
-        configuration.connectionsMax = shares.ops
-        let server = try await Self.listening("ops-listen", address.host, address.port) {
+        configuration.connectionsMax = budget.ops
+        let server = try await Self.startListener("ops-listen", address.host, address.port) {
             try await HTTPServer.start(
                 configuration, tls: nil, responder: responder, group: MultiThreadedEventLoopGroup.singleton, logger: logger)
         }
@@ -337,7 +345,7 @@ struct NodeProcess {
         return SiteResponder(before: api, services, knownHosts: hosts)
     }
 
-    /// Waits for the stop; renews the certificate meanwhile.
+    /// Waits for the stop request, renewing the certificate in the meantime.
     private func serve(
         until process: ProcessEvents, _ tls: TLSContextBox, _ record: ClusterRecord, _ store: StateStore, _ clock: ClusterClock, issuedAt: Int64
     ) async {
@@ -366,7 +374,7 @@ struct NodeProcess {
 
     private func credential(_ record: ClusterRecord, _ store: StateStore, at seconds: Int64) throws -> Credential {
         let credential = try makeCredential(record, store, at: seconds)
-        try certificate.note(credential)
+        try certificate.update(credential)
         return credential
     }
 
@@ -376,13 +384,13 @@ struct NodeProcess {
         return try NodeCertificate.issue(names: names, record: record, store: store, now: seconds)
     }
 
-    private func serverConfiguration(_ shares: OpenFileShares) -> HTTPServer.Configuration {
+    private func serverConfiguration(_ budget: FileDescriptorBudget) -> HTTPServer.Configuration {
         var configuration = HTTPServer.Configuration()
         configuration.host = settings.host
         configuration.port = settings.port
         configuration.eventLoopCount = settings.eventLoopCount
-        configuration.connectionsMax = shares.clients
-        configuration.longPollConnections = shares.watcherConnections
+        configuration.connectionsMax = budget.clients
+        configuration.longPollConnections = budget.watcherConnections
         return configuration
     }
 

@@ -18,39 +18,41 @@ internal import Synchronization
 internal import Telemetry
 internal import struct Raft.NodeID
 
-/// A node whose state is damaged, until it has a sound one. It answers its operator and health checks; for clients it is down.
+/// Runs a node whose state is damaged until the state is repaired. It answers admin requests and health checks, but
+/// serves no clients.
 final class NodeRepair: Sendable {
-    private static let pause = Swift.Duration.milliseconds(250)
-    /// After an attempt for which a peer has made a snapshot.
+    private static let pollInterval = Swift.Duration.milliseconds(250)
+    /// The delay after a failed attempt for which a peer had to create a snapshot.
     private static let backoff = Swift.Duration.seconds(30)
-    /// Links take a moment to open, and the peers another to compare their states.
+    /// How long to wait before reporting the repair as blocked: links take time to open, and peers take time to compare
+    /// their states.
     private static let blockedGrace = Swift.Duration.seconds(3)
 
-    private static let recurrence =
+    private static let recurringDamageReason =
         "this is the second time within a day, so its disk or memory is probably failing (to let it try again, delete its file 'state-damage' "
         + "and restart it)"
 
     private let directory: DataDirectory
     private let configuration: ClusterMember.Configuration
     private let record: DamageRecord
-    private let findings: FindingBoard
+    private let findings: FindingRegistry
     private let logger: Logger
-    private let isAlone: Bool
+    private let isOnlyMember: Bool
     private let blockedReason = Mutex<String?>(nil)
     private let chosenSource = Mutex<NodeID?>(nil)
     private let links = Mutex<RepairLinks?>(nil)
 
-    init(_ record: DamageRecord, in directory: DataDirectory, _ configuration: ClusterMember.Configuration, findings: FindingBoard, logger: Logger)
+    init(_ record: DamageRecord, in directory: DataDirectory, _ configuration: ClusterMember.Configuration, findings: FindingRegistry, logger: Logger)
         throws
     {
         (self.record, self.directory, self.configuration, self.findings, self.logger) = (record, directory, configuration, findings, logger)
-        isAlone = try !KnownNodes.read(directory.knownNodesFile).contains { $0.state == .active && $0.id != configuration.node.id }
+        isOnlyMember = try !KnownNodes.read(directory.knownNodesFile).contains { $0.state == .active && $0.id != configuration.node.id }
         chosenSource.withLock { $0 = record.chosenSource.map(NodeID.init) }
     }
 
     /// Replaces the state, however long that takes.
     ///
-    /// - Returns: The record for the audit trail; nil when the node is to stop before.
+    /// - Returns: The audit record of the repair; nil if the node is asked to stop first.
     func run(keyring: Keyring, region: String, _ process: ProcessEvents) async throws -> AuditRecord? {
         let environment = RepairLinks.Environment(eventLoop: MultiThreadedEventLoopGroup.singleton.next(), logger: logger) { process.stop(.node($0)) }
         let repair = try await StateRepair(configuration, damage: record.cause, links: environment)
@@ -67,56 +69,56 @@ final class NodeRepair: Sendable {
         await stopper.value
         guard let source else { return nil }
         try activateNewState(from: source)
-        findings.note([], by: "repair", at: WallClock.now)
+        findings.update([], by: "repair", at: WallClock.now)
         logger.notice("the state is repaired", metadata: ["source": "\(source)"])
         return AuditRecord(AuditFields(.act, "StateRepaired", ["source": "\(source)", "cause": record.cause]).with(.ok), at: WallClock.milliseconds)
     }
 
-    /// Prefers a peer's state. What the node has itself is tried once, when no peer helps.
+    /// Prefers a peer's state. If no peer can help, tries the node's own state file and log, once.
     private func recover(by repair: StateRepair, _ process: ProcessEvents, open: (String) throws -> StateStore) async -> DamageRecord.Source? {
         func makeStore() throws -> StateStore {
             try Self.remove(directory.newStateDirectory)
             return try open(directory.newStateDirectory)
         }
         let start = ContinuousClock.now
-        var (nextAttempt, lastChoice, hasTriedOwn) = (start, NodeID?.none, false)
+        var (nextAttempt, lastChoice, hasTriedLocalData) = (start, NodeID?.none, false)
         while !process.isStopping {
-            if let told = repair.links.takeChosenSource() { chosenSource.withLock { $0 = told } }
+            if let received = repair.links.takeChosenSource() { chosenSource.withLock { $0 = received } }
             let chosen = chosenSource.withLock { $0 }
             if let reason = refusal(isChosen: chosen != nil) {
                 note(blockedReason: reason, in: repair.links)
-                // The peers learn this node's address from its questions, and it learns theirs.
+                // Keep querying the peers, so that they learn this node's address and it learns theirs.
                 _ = await repair.links.candidates()
             } else if .now >= nextAttempt || chosen != lastChoice {
                 lastChoice = chosen
                 do { return .node(try await repair.fetch(from: chosen, into: makeStore).raw) } catch {
-                    if isAlone || error.needsBackoff || .now - start > Self.blockedGrace {
-                        if chosen == nil, !exchange(&hasTriedOwn, with: true) {
+                    if isOnlyMember || error.needsBackoff || .now - start > Self.blockedGrace {
+                        if chosen == nil, !exchange(&hasTriedLocalData, with: true) {
                             let hasFile = PrivateFile.exists(directory.stateDirectory + "/data.mdb")
                             if hasFile, (try? open(directory.stateDirectory)).map(repair.canResume) == true { return .ownFile }
                             if (try? makeStore()).map(repair.canResume) == true { return .ownLog }
                         }
-                        note(blockedReason: error.text, in: repair.links)
+                        note(blockedReason: error.reason, in: repair.links)
                     }
                     try? Self.remove(directory.newStateDirectory)
-                    nextAttempt = .now + (error.needsBackoff ? Self.backoff : Self.pause)
+                    nextAttempt = .now + (error.needsBackoff ? Self.backoff : Self.pollInterval)
                 }
             }
-            findings.note([finding], by: "repair", at: WallClock.now)
-            try? await Task.sleep(for: Self.pause)
+            findings.update([finding], by: "repair", at: WallClock.now)
+            try? await Task.sleep(for: Self.pollInterval)
         }
         return nil
     }
 
-    /// Why this node does not even try.
+    /// Returns the reason not to attempt a repair at all, or nil.
     private func refusal(isChosen: Bool) -> String? {
         if PrivateFile.exists(directory.logConflictFile) {
             return "it has a log conflict, and may hold the only copy of confirmed writes, so salvage its directory and replace the node"
         }
-        if !isAlone, let certificate = try? Certificate(pem: configuration.identity.certificatePEM), certificate.notAfter < WallClock.seconds {
+        if !isOnlyMember, let certificate = try? Certificate(pem: configuration.identity.certificatePEM), certificate.notAfter < WallClock.seconds {
             return "its certificate has expired and cannot be extended without a state, so replace the node"
         }
-        return record.isRecurring && !isChosen ? Self.recurrence : nil
+        return record.isRecurring && !isChosen ? Self.recurringDamageReason : nil
     }
 
     private func note(blockedReason text: String, in links: RepairLinks) {
@@ -125,31 +127,31 @@ final class NodeRepair: Sendable {
         logger.error("the state cannot be repaired yet", metadata: ["reason": "\(text)", "advice": "\(finding.advice)"])
     }
 
-    /// The verdict stays until the end, so a crash in between only repeats the repair.
+    /// Swaps in the repaired state. The damage record is updated last, so a crash in between only repeats the repair.
     private func activateNewState(from source: DamageRecord.Source) throws {
         if source != .ownFile {
-            // Without a state, an earlier attempt has already set it aside, or it was lost.
+            // The state directory is missing if an earlier attempt already moved it aside, or if it was lost.
             if PrivateFile.exists(directory.stateDirectory) {
                 try Self.remove(directory.damagedStateDirectory)
                 try DurableFile.rename(directory.stateDirectory, to: directory.damagedStateDirectory)
             }
             try DurableFile.rename(directory.newStateDirectory, to: directory.stateDirectory)
         }
-        // The finding lasts as long as this directory, also where there is no file to keep.
+        // The finding is reported for as long as this directory exists, so create it even if there is no file to keep.
         _ = try DurableFile.makeDirectory(directory.damagedStateDirectory)
         if source != .ownFile { try Self.remove(directory.outvotedFile) }
         var repaired = record
-        repaired.noteRepair(from: source, at: WallClock.now)
+        repaired.recordRepair(from: source, at: WallClock.now)
         try repaired.write(in: directory)
     }
 
     private static func remove(_ path: String) throws { if PrivateFile.exists(path) { try FileManager.default.removeItem(atPath: path) } }
 
-    // MARK: The operator
+    // MARK: Admin requests and health checks
 
     private var finding: Finding {
         var finding = Finding.stateDamaged(
-            on: configuration.node.id.raw, cause: record.cause, blockedReason: blockedReason.withLock { $0 }, isAlone: isAlone)
+            on: configuration.node.id.raw, cause: record.cause, blockedReason: blockedReason.withLock { $0 }, isAlone: isOnlyMember)
         finding.since = Timestamp(millisecondsSince1970: record.foundAt)
         return finding
     }

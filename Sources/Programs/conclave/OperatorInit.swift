@@ -17,13 +17,13 @@ internal import Telemetry
 
 internal import struct Raft.NodeID
 
-/// `conclave operator init`: makes the keys, the certificate authority, the account and the first access key of a new node.
+/// `conclave operator init`: creates a new cluster's keys, certificate authority, account and first access key.
 struct OperatorInit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "init", abstract: "Create a cluster and its first node: keys, certificates, the account and its root access key.",
         discussion: """
             Prints the root access key once; it is stored encrypted and cannot be shown again. To choose the key yourself, give \
-            --access-key-id and put its secret into the environment variable \(Variables.secretAccessKey): never on a command line, \
+            --access-key-id and put its secret into the environment variable \(EnvironmentVariables.secretAccessKey): never on a command line, \
             where other users of the host could read it.
 
             Example:
@@ -59,22 +59,22 @@ struct OperatorInit: AsyncParsableCommand {
             throw CommandFailure(description: "--no-root-key makes no key that --access-key-id could name; give one of them")
         }
         let key = try noRootKey ? nil : accessKey(of: account)
-        try Reader.checkNewRegion(region)
+        try SettingParser.checkNewRegion(region)
         let node = try firstNode.read()
         let directory = try DataDirectory(flag: dataDir)
         let sealPath = try directory.sealKeyFile(flag: sealKeyFile)
-        try directory.checkHoldsNone()
-        // A package or a platform may have put it there, even where nobody can write.
+        try directory.checkHasNoNode()
+        // A package or platform may have provided the seal key, possibly in a read-only location.
         let isKeyGiven = PrivateFile.exists(sealPath)
         if isKeyGiven { _ = try SealKey(keyFile: sealPath) }
-        let making = try NodeMaking(in: directory, sealKeyFile: sealPath)
+        let setup = try NodeDirectorySetup(in: directory, sealKeyFile: sealPath)
         let undo: @Sendable () -> Void = {
-            making.undo()
+            setup.undo()
             if !isKeyGiven { unlink(sealPath) }
         }
         do {
             if !isKeyGiven { try SealKey.createKeyFile(at: sealPath) }
-            // The keyring file marks a directory as initialised, so everything else is in place before it gets its name.
+            // The keyring file marks the directory as initialised, so it is renamed into place last.
             let draft = directory.keyringFile + ".draft"
             let keyring = try Keyring.create(clusterID: Keyring.randomIdentifier(), seal: try SealKey(keyFile: sealPath), path: draft)
             try CertificateNames.write(node.certificateNames, to: directory)
@@ -107,12 +107,12 @@ struct OperatorInit: AsyncParsableCommand {
             throw CommandFailure(
                 description: "'\(accessKeyID)' is not an access key id: give 16 to 128 letters and digits that do not begin with ASIA")
         }
-        guard let secret = Variables.secret(Variables.secretAccessKey) else {
-            throw CommandFailure(description: "put the secret of '\(accessKeyID)' into \(Variables.secretAccessKey)")
+        guard let secret = EnvironmentVariables.secret(EnvironmentVariables.secretAccessKey) else {
+            throw CommandFailure(description: "put the secret of '\(accessKeyID)' into \(EnvironmentVariables.secretAccessKey)")
         }
         guard AccessKey.isWellFormed(secret: secret.bytes) else {
             throw CommandFailure(
-                description: "the value of \(Variables.secretAccessKey) is not a secret access key: "
+                description: "the value of \(EnvironmentVariables.secretAccessKey) is not a secret access key: "
                     + "it must be 40 characters of A-Z, a-z, 0-9, / and +")
         }
         return AccessKey(secret: secret, of: Principal(rootOf: account.description, accessKeyID: accessKeyID), generation: 1)
@@ -120,7 +120,7 @@ struct OperatorInit: AsyncParsableCommand {
 
     // MARK: State
 
-    /// Runs the new node for a moment, so that its first entries are in the log like all others.
+    /// Runs the new node briefly, so that its first entries go through the Raft log like any others.
     private func writeState(
         _ account: AccountID, _ key: AccessKey?, _ keyring: Keyring, _ directory: DataDirectory, _ firstNode: FirstNode,
         undo: @escaping @Sendable () -> Void
@@ -138,7 +138,7 @@ struct OperatorInit: AsyncParsableCommand {
             data.settings, store: data.store, eventLoop: group.next(), logger: logger,
             fatal: { sentence in
                 undo()
-                FileHandles.say(sentence)
+                FileHandles.printToStandardError(sentence)
                 _exit(1)
             })
         try await node.beginAtNewestLevel()
@@ -179,8 +179,8 @@ struct OperatorInit: AsyncParsableCommand {
             before = facts.map { $0.padding(to: 18) + $1 + "\n" }.joined() + "secret_access_key".padding(to: 18)
             after = "\n\nThe secret access key is shown this once.\n\(advice)\n"
         }
-        // The one place where a secret is shown. It goes to standard output byte by byte and never becomes a `String`; its
-        // characters need no escaping.
+        // This is the only place where the secret is printed. Its bytes go straight to standard output and never become
+        // a `String`; its characters need no escaping.
         let isShown = FileHandles.write(before) && key.secret.withUnsafeBytes { FileHandles.write($0) } && FileHandles.write(after)
         guard isShown else {
             throw CommandFailure(description: "the root access key cannot be shown (\(String(cString: strerror(errno)))), so nothing was made")
@@ -196,6 +196,6 @@ struct OperatorInit: AsyncParsableCommand {
 }
 
 extension String {
-    /// Blanks added up to `count` characters.
+    /// Pads with spaces to `count` characters, adding at least one.
     fileprivate func padding(to count: Int) -> String { self + String(repeating: " ", count: max(1, count - self.count)) }
 }

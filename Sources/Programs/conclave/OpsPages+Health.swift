@@ -5,18 +5,18 @@ internal import Operator
 internal import Raft
 internal import State
 
-/// Whether a node can serve, and how its clock stands.
+/// The node's health check and clock metrics.
 extension OpsPages {
-    /// A leader or a follower of a leader that is heard can serve, once its API listens, unless its clock is off or its state makes no
-    /// progress. Without a majority nobody can.
+    /// A node can serve if it is the leader or follows a known leader, its API is listening, its clock is plausible, it
+    /// can apply entries, and its audit trail is not refusing calls. Without a quorum no node can serve.
     var health: OpsResponder.Health {
         let facts = member.node.board.facts
         let role = "\(facts.role)"
-        let isLed = facts.leader != nil && (facts.role == .leader || facts.role == .follower)
+        let hasLeader = facts.leader != nil && (facts.role == .leader || facts.role == .follower)
         let isDiskHanging = member.isDiskHanging
         let isTrusted = node.store.isTrusted
         let canApply = isTrusted && !isDiskHanging && !member.node.applier.isInstalling
-        let canServe = isLed && canApply && api.isListening && member.node.clock.isPlausible && node.trail?.refusesCalls != true
+        let canServe = hasLeader && canApply && api.isListening && member.node.clock.isPlausible && node.trail?.refusesCalls != true
         let verdict = member.node.clock.verdict
         let clock = verdict.isContradicted ? #","clock":"\#(verdict.rawValue)""# : ""
         let trail = node.trail.map { $0.isFailing && $0.recording.isOn } == true ? #","audit":"failing""# : ""
@@ -27,7 +27,7 @@ extension OpsPages {
         return OpsResponder.Health(canServe: canServe, line: line)
     }
 
-    func addClocks(to page: inout MetricsPage) {
+    func addClockMetrics(to page: inout MetricsPage) {
         page.add(
             "conclave_clock_wrong", .gauge, "1 while this node's clock is more than five minutes from a voter's, and no majority confirms it.",
             member.node.clock.verdict.isContradicted ? 1 : 0)

@@ -14,9 +14,9 @@ struct OpsPages: Sendable {
     let node: NodeContext
     let capabilities: [any Capability]
     let certificate: ServedCertificate
-    let api: APIPresence
+    let api: APIListenerState
     /// Of the event loop of the core and the links.
-    let work: EventLoopWork
+    let work: EventLoopTaskCounter
 
     var member: ClusterMember { node.member }
     private var store: StateStore { node.store }
@@ -29,7 +29,7 @@ struct OpsPages: Sendable {
         page.add("conclave_request_duration_seconds", "From a request to its answer, by service and operation.", counters.durations, isSparse: true)
         addConsensus(to: &page)
         addDisk(to: &page)
-        addClocks(to: &page)
+        addClockMetrics(to: &page)
         node.findings.addMetrics(to: &page)
         if let view = member.lastView { add(view, to: &page) }
         // A read of the state would hang too, and with it the page that reports the disk.

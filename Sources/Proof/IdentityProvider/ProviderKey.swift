@@ -3,9 +3,9 @@ internal import COpenSSL
 package import Crypto
 internal import Encodings
 
-/// A key pair of an identity provider, made for a test.
+/// An identity provider's key pair, generated for tests.
 package final class ProviderKey: @unchecked Sendable {
-    // Nobody changes it once it is made.
+    // Never mutated after `init`, which makes `@unchecked Sendable` safe.
     private let pointer: OpaquePointer
     package let kind: VerifyingKey.Kind
 
@@ -36,8 +36,8 @@ package final class ProviderKey: @unchecked Sendable {
         return key
     }
 
-    /// A number of the public key, the highest byte first.
-    private func number(_ name: String, byteCount: Int? = nil) -> [UInt8] {
+    /// Returns a parameter of the public key as big-endian bytes.
+    private func parameter(_ name: String, byteCount: Int? = nil) -> [UInt8] {
         var number: OpaquePointer?
         precondition(EVP_PKEY_get_bn_param(pointer, name, &number) == 1)
         defer { BN_free(number) }
@@ -46,20 +46,20 @@ package final class ProviderKey: @unchecked Sendable {
         return bytes
     }
 
-    /// The members of the public key in a key set, by name.
-    var members: [String: String] {
+    /// The members of the public key's JWK.
+    var jwkMembers: [String: String] {
         switch kind {
-        case .rsa: ["kty": "RSA", "n": Base64URL.encode(number("n")), "e": Base64URL.encode(number("e"))]
+        case .rsa: ["kty": "RSA", "n": Base64URL.encode(parameter("n")), "e": Base64URL.encode(parameter("e"))]
         case .ecdsa(let curve):
             [
                 "kty": "EC", "crv": "P-\(curve == .p521 ? 521 : curve.coordinateByteCount * 8)",
-                "x": Base64URL.encode(number("qx", byteCount: curve.coordinateByteCount)),
-                "y": Base64URL.encode(number("qy", byteCount: curve.coordinateByteCount)),
+                "x": Base64URL.encode(parameter("qx", byteCount: curve.coordinateByteCount)),
+                "y": Base64URL.encode(parameter("qy", byteCount: curve.coordinateByteCount)),
             ]
         }
     }
 
-    /// A signature as JSON Web Signatures have it.
+    /// Signs `text` and returns the signature in JWS format.
     func sign(_ text: String, sha bitCount: Int) -> [UInt8] {
         let context = EVP_MD_CTX_new()
         defer { EVP_MD_CTX_free(context) }

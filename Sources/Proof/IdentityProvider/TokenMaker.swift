@@ -1,13 +1,13 @@
 internal import Access
 internal import Encodings
 
-/// Makes the tokens of an identity provider, also such as no provider would.
+/// Builds identity provider tokens for tests, including malformed ones.
 package struct TokenMaker: Sendable {
     package static let issuer = "https://oidc.example.com/id/ABC"
     package static let now: Int64 = 1_789_123_698
 
     package var key = ProviderKey.rsa
-    /// By name, each as JSON.
+    /// Header parameters by name. Each value, here and in `claims`, is JSON text.
     package var header = ["alg": #""RS256""#, "kid": #""one""#, "typ": #""JWT""#]
     package var claims = [
         "iss": "\"\(issuer)\"", "aud": #""sts.amazonaws.com""#, "sub": #""system:serviceaccount:ns:app""#, "iat": "\(now - 10)",
@@ -26,10 +26,10 @@ package struct TokenMaker: Sendable {
         return text + "." + Base64URL.encode(key.sign(text, sha: shaBitCount))
     }
 
-    /// The key set of a provider, with members added to each key or put in the place of others.
+    /// Builds a provider's JWK set. `jwkMembers` are added to every key, replacing members of the same name.
     package static func keySet(_ keys: [(id: String, key: ProviderKey)], adding members: [String: String] = [:]) -> String {
         let keys = keys.map { id, key in
-            object(key.members.merging(["kid": id], uniquingKeysWith: { $1 }).mapValues { "\"\($0)\"" }.merging(members, uniquingKeysWith: { $1 }))
+            object(key.jwkMembers.merging(["kid": id], uniquingKeysWith: { $1 }).mapValues { "\"\($0)\"" }.merging(members, uniquingKeysWith: { $1 }))
         }
         return "{\"keys\":[" + keys.joined(separator: ",") + "]}"
     }

@@ -1,6 +1,6 @@
 internal import Glibc
 
-/// Whether tests try all their cases: under `./Tests/run NAME`, `--long` and `--all`.
+/// Whether tests run all their cases, as they do under `./Tests/run NAME`, `--long` and `--all`.
 package let isLongRun = getenv("CONCLAVE_LONG").map { $0.pointee != 0 } ?? false
 
 /// Returns all of a slow test's seeds in a long run, and otherwise the first quarter.

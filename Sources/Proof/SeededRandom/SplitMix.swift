@@ -1,4 +1,5 @@
-/// Steele, Lea and Flood's SplitMix64: the same numbers for the same seed on every machine, so that a test or a simulation can be run again.
+/// Steele, Lea and Flood's SplitMix64. A seed gives the same numbers on every machine, so tests and simulations are
+/// reproducible.
 public struct SplitMix: RandomNumberGenerator, Sendable {
     @usableFromInline package var state: UInt64
 

@@ -1,26 +1,26 @@
 package import CommandLine
 package import Encodings
 
-/// Where the cluster's API is.
+/// The HTTPS address of a cluster's API.
 package struct APIEndpoint: Equatable, Sendable {
     private static let scheme = "https://"
     private static let portDefault: UInt16 = 443
 
     package let address: NodeAddress
 
-    /// `https://HOST` or `https://HOST:PORT`, with an IPv6 address in brackets.
-    package static func read(_ text: String) throws(Objection) -> APIEndpoint {
+    /// Parses `https://HOST` or `https://HOST:PORT`, with an IPv6 address in brackets.
+    package static func parse(_ text: String) throws(InvalidValue) -> APIEndpoint {
         var text = text.trimmed
-        guard text.lowercased().hasPrefix(scheme) else { throw Objection("does not begin with https://, and the cluster answers nothing else") }
+        guard text.lowercased().hasPrefix(scheme) else { throw InvalidValue("does not begin with https://, and the cluster answers nothing else") }
         text.removeFirst(scheme.count)
         if text.hasSuffix("/") { text.removeLast() }
         guard let address = NodeAddress(text) ?? NodeAddress("\(text):\(portDefault)") else {
-            throw Objection("is not an address like https://conclave.example.org:8443")
+            throw InvalidValue("is not an address like https://conclave.example.org:8443")
         }
         return APIEndpoint(address: address)
     }
 
-    /// As SDKs write it, which leave the usual port out.
+    /// The `Host` header as SDKs write it, without the default port.
     package var hostHeader: String {
         let text = address.description
         return address.port == Self.portDefault ? String(text.dropLast(":\(Self.portDefault)".count)) : text

@@ -3,15 +3,16 @@ package import Crypto
 internal import Encodings
 package import NIOCore
 
-/// What signs requests.
+/// The credentials that sign requests.
 package struct AccessCredentials: Sendable, CustomStringConvertible, CustomReflectable {
     package let accessKeyID: String
     package let secret: SecretBytes
     package var sessionToken: String?
-    /// In seconds since 1970; nil for a user's own key, which has no end.
+    /// In seconds since 1970; nil for a user's long-term key, which does not expire.
     package var expiry: Int64?
-    /// For a person's session: what to say in place of the cluster's error if that does not know the credentials.
-    var refusal: String?
+    /// For a sign-in session: the message to show instead of the cluster's error if the cluster does not recognize the
+    /// credentials.
+    var rejectionMessage: String?
 
     package init(accessKeyID: String, secret: SecretBytes, sessionToken: String? = nil, expiry: Int64? = nil) {
         self.accessKeyID = accessKeyID
@@ -20,15 +21,15 @@ package struct AccessCredentials: Sendable, CustomStringConvertible, CustomRefle
         self.expiry = expiry
     }
 
-    /// The id alone.
+    /// Only the access key ID.
     package var description: String { accessKeyID }
-    /// Shows nothing.
+    /// Hides the secrets from reflection.
     package var customMirror: Mirror { Mirror(self, children: [:]) }
 
-    /// Whether they can still be used at that second.
-    package func isGood(at now: Int64) -> Bool { expiry.map { $0 > now } ?? true }
+    /// Whether the credentials are unexpired at `now`, in seconds since 1970.
+    package func isValid(at now: Int64) -> Bool { expiry.map { $0 > now } ?? true }
 
-    /// As `credential_process` prints them. Whoever sends the text wipes it.
+    /// The credentials in the output format of `credential_process`. The caller must wipe the buffer after sending it.
     package var processJSON: ByteBuffer {
         var more: [(name: String, value: String)] = []
         if let sessionToken { more.append(("SessionToken", sessionToken)) }
@@ -36,9 +37,11 @@ package struct AccessCredentials: Sendable, CustomStringConvertible, CustomRefle
         return json(beginning: #"{"Version":1,"#, more)
     }
 
-    /// As the container credentials endpoint answers. Whoever sends the text wipes it.
+    /// Returns the credentials in the response format of the container credentials endpoint. The caller must wipe the
+    /// buffer after sending it.
     ///
-    /// SDKs require each of the members. Of a key without an end they are told that it ends in an hour, so that they ask again.
+    /// SDKs require all members. A key that does not expire is reported as expiring in an hour, so that they fetch it
+    /// again.
     ///
     /// - Parameter now: In seconds since 1970.
     package func containerJSON(at now: Int64) -> ByteBuffer {
@@ -46,7 +49,7 @@ package struct AccessCredentials: Sendable, CustomStringConvertible, CustomRefle
     }
 
     private func json(beginning: String, _ more: [(name: String, value: String)]) -> ByteBuffer {
-        // Large enough for every byte escaped: a buffer that grows leaves a copy behind.
+        // Large enough even if every byte is escaped, since growing the buffer would leave an unwiped copy behind.
         let size = 256 + 2 * (accessKeyID.utf8.count + secret.count + more.reduce(0) { $0 + $1.value.utf8.count })
         var text = ByteBufferAllocator().buffer(capacity: size)
         text.writeString(beginning + #""AccessKeyId":""#)
@@ -61,7 +64,7 @@ package struct AccessCredentials: Sendable, CustomStringConvertible, CustomRefle
         return text
     }
 
-    /// Keys and tokens are visible ASCII, of which JSON escapes two characters.
+    /// Keys and tokens are printable ASCII, in which JSON escapes only the quote and the backslash.
     private static func write(_ bytes: some Sequence<UInt8>, to text: inout ByteBuffer) {
         for byte in bytes {
             if byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "\\") { text.writeInteger(UInt8(ascii: "\\")) }
@@ -69,6 +72,6 @@ package struct AccessCredentials: Sendable, CustomStringConvertible, CustomRefle
         }
     }
 
-    /// To the second: not every SDK reads a fraction.
+    /// Formats to whole seconds, since not every SDK parses fractions.
     private static func time(_ seconds: Int64) -> String { UTCTime(millisecondsSince1970: seconds * 1_000).text.prefix(19) + "Z" }
 }

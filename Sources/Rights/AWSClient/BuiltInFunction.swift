@@ -1,4 +1,4 @@
-/// What a runner can do without any code.
+/// The functions that a runner provides without user code.
 package enum BuiltInFunction: String, CaseIterable, Sendable {
     case generated
     case url

@@ -5,7 +5,7 @@ package import JSON
 internal import NIOCore
 package import NIOHTTP1
 
-/// The options of commands that are clients of the API, like AWS's own.
+/// The options of commands that call the API as clients, modelled on those of AWS's tools.
 package struct ClientOptions: ParsableArguments {
     @Option(help: "Output: text or json.")
     package var format = OutputFormat.text
@@ -21,7 +21,7 @@ package struct ClientOptions: ParsableArguments {
             connection: try await HTTPSConnection.open(settings.endpoint, authoritiesFile: settings.authoritiesFile))
     }
 
-    /// For a command that takes several nodes.
+    /// Creates a client for a command that accepts several nodes.
     package func client() throws(CommandFailure) -> FailoverClient { try FailoverClient(try identity.source()) }
 
     package func show(_ value: some Encodable, _ text: @autoclosure () -> String) {
@@ -29,13 +29,13 @@ package struct ClientOptions: ParsableArguments {
     }
 }
 
-/// The API for one command. No answer that it reads has a secret's value.
+/// The API client of one command. None of the responses that it reads contains a secret's value.
 package struct CommandClient {
     let credentials: RenewingCredentials
     package let region: String
     let connection: HTTPSConnection
 
-    /// Calls an operation of our own service.
+    /// Calls an operation of the Conclave service.
     package func call(_ operation: String, _ members: [String: String?]) async throws -> JSONValue {
         let answer = try await connection.call(operation, of: "Conclave", as: try await credentials.current(), region: region) { json in
             for (name, text) in members.compactMapValues({ $0 }) {
@@ -50,14 +50,14 @@ package struct CommandClient {
         try await connection.call(operation, as: try await credentials.current(), region: region, write).accepted()
     }
 
-    /// - Parameter path: Behind that of all functions, percent-encoded.
+    /// - Parameter path: The percent-encoded path after `/2015-03-31/functions`.
     package func lambda(_ method: HTTPMethod, _ path: String = "", query: String = "", body: String = "") async throws -> SecretsAnswer {
         let path = "/2015-03-31/functions" + path
         let (body, credentials) = (ByteBuffer(string: body), try await credentials.current())
         return SecretsAnswer(try await connection.send(method, path: path, query: query, body: body, to: "lambda", as: credentials, region: region))
     }
 
-    /// Who signs the calls. Asking needs no right.
+    /// Returns the ARN of the identity that signs the calls. Requires no permissions.
     package func callerARN() async throws -> String {
         let form = [("Action", "GetCallerIdentity"), ("Version", "2011-06-15")]
         let answer = try await connection.query(form, of: "sts", as: try await credentials.current(), region: region)
@@ -68,13 +68,13 @@ package struct CommandClient {
         return arn
     }
 
-    /// - Parameter harmless: The code of an error that is as good as a success.
+    /// - Parameter ignoredCode: An error code to treat as success.
     @discardableResult
-    package func iam(_ action: String, _ form: [String: String], unless harmless: String = "") async throws -> XMLAnswer {
+    package func iam(_ action: String, _ form: [String: String], unless ignoredCode: String = "") async throws -> XMLAnswer {
         let form = form.map { (name: $0.key, value: $0.value) } + [("Action", action), ("Version", "2010-05-08")]
         let answer = try await connection.query(form, of: "iam", as: try await credentials.current(), region: region)
         let document = XMLAnswer(body: answer.body)
-        guard answer.status == 200 || document.text("Code") == harmless else {
+        guard answer.status == 200 || document.text("Code") == ignoredCode else {
             throw ClientFailure(status: answer.status, code: document.text("Code"), message: document.text("Message"))
         }
         return document
@@ -82,7 +82,7 @@ package struct CommandClient {
 }
 
 extension SecretsAnswer {
-    /// - Throws: The refusal, in the service's words.
+    /// - Throws: ``ClientFailure`` with the service's code and message, unless the call succeeded.
     @discardableResult
     package func accepted() throws(ClientFailure) -> JSONValue {
         guard status < 300 else { throw ClientFailure(status: status, code: code, message: message) }
@@ -91,7 +91,7 @@ extension SecretsAnswer {
 }
 
 extension JSONValue {
-    /// A member that is a time, to the second.
+    /// Formats a timestamp member as RFC 3339, to whole seconds.
     package func time(_ name: String) -> String? {
         guard case .number(let number)? = self[name], let seconds = UInt32(number.text.prefix { $0 != "." }) else { return nil }
         return UTCTime(millisecondsSince1970: Int64(seconds) * 1_000).text.prefix(19) + "Z"

@@ -1,12 +1,12 @@
 internal import CommandLine
 package import NIOCore
 
-/// Gets the credentials of a client: the user's own, or those of a role from STS.
+/// Fetches a client's credentials: the user's own, or a role's from STS.
 package struct CredentialsFetcher: Sendable {
     private static let version = "2011-06-15"
 
     let settings: ClientSettings
-    /// What errors call the server, and what they advise if its certificate is not trusted.
+    /// The server's name in error messages, and the advice to show if its certificate is not trusted.
     var server = "the cluster"
     var advice = ClientTLS.clusterAdvice
     private let answerTimeout: TimeAmount
@@ -16,7 +16,7 @@ package struct CredentialsFetcher: Sendable {
         self.answerTimeout = answerTimeout
     }
 
-    /// - Throws: ``ClientFailure``; the same call may succeed later if it may pass.
+    /// - Throws: ``ClientFailure``. If it is retryable, the same call may succeed later.
     package func fetch() async throws(ClientFailure) -> AccessCredentials {
         var user = try settings.identity.userCredentials()
         if case .login(let profile) = settings.identity {
@@ -24,7 +24,7 @@ package struct CredentialsFetcher: Sendable {
         }
         if case .external(let external) = settings.identity { user = try await external.fetch() }
         guard let role = settings.roleARN else {
-            guard let user else { throw ClientFailure("a web identity token is nothing without a role") }
+            guard let user else { throw ClientFailure("a web identity token requires a role") }
             return user
         }
         var form: [(name: String, value: String)] = [("RoleArn", role), ("RoleSessionName", settings.sessionName)]
@@ -37,13 +37,13 @@ package struct CredentialsFetcher: Sendable {
         let connection = try await HTTPSConnection.open(settings.endpoint, tls: tls, answerTimeout: answerTimeout)
         let result: Result<AccessCredentials, ClientFailure>
         do throws(ClientFailure) {
-            result = .success(try await ask(connection, form + [("Version", Self.version)], as: user))
+            result = .success(try await assumeRole(connection, form + [("Version", Self.version)], as: user))
         } catch { result = .failure(error) }
         await connection.close()
         return try result.get()
     }
 
-    /// Read anew each time: the platform replaces it before it expires.
+    /// Rereads the token each time, since the platform replaces it before it expires.
     private static func token(_ file: String) throws(ClientFailure) -> String {
         let text: String
         do throws(CommandFailure) { text = try TextFile.read(file).trimmed } catch { throw ClientFailure(error.description) }
@@ -51,10 +51,10 @@ package struct CredentialsFetcher: Sendable {
         return text
     }
 
-    private func ask(
+    private func assumeRole(
         _ connection: HTTPSConnection, _ form: [(name: String, value: String)], as user: AccessCredentials?
     ) async throws(ClientFailure) -> AccessCredentials {
-        // A web identity token speaks for itself.
+        // With a web identity token, `user` is nil and the request is unsigned.
         let answer = try await connection.query(form, of: "sts", as: user, region: settings.region)
         let document = XMLAnswer(body: answer.body)
         guard answer.status == 200 else {

@@ -4,37 +4,40 @@ package import Logging
 internal import NIOCore
 internal import Telemetry
 
-/// Signed calls to whichever node of a list answers, one after the other, over one connection for as long as its node answers.
+/// Makes sequential signed calls with failover across a list of nodes. Reuses one connection for as long as its node
+/// responds.
 package struct FailoverClient: Sendable {
     private static let renewalLeadSeconds: Int64 = 60
     /// Enough for a page of secrets with all their tags.
     private static let answerByteCountMax = 16 << 20
 
     package let settings: ClientSettings
-    /// With the node that answered last as the current one.
+    /// The node list, in which the node that responded last is the current one.
     package private(set) var nodes: Failover
     private let logger: Logger?
     private let renewsCredentials: Bool
     private var credentials: AccessCredentials?
     private var connection: HTTPSConnection?
 
-    /// Fetches its credentials at the first call, and again before they expire. They may be ``ExternalCredentials``.
-    package init(_ source: ClientSource, logger: Logger? = nil) throws(CommandFailure) {
+    /// Fetches credentials on the first call, and again before they expire. Supports ``ExternalCredentials``.
+    package init(_ source: ClientSettingsSource, logger: Logger? = nil) throws(CommandFailure) {
         let source = try source.withExternalCredentials()
         let nodes = try Failover(source)
         self.init(nodes: nodes, settings: try nodes.settings(source), credentials: nil, logger: logger)
     }
 
-    /// - Parameter credentials: Of a caller that renews them itself; nil lets the client fetch its own.
+    /// - Parameter credentials: Credentials that the caller renews itself, or nil to let the client fetch its own.
     package init(nodes: Failover, settings: ClientSettings, credentials: AccessCredentials?, logger: Logger?) {
         (self.nodes, self.settings, self.credentials, self.logger) = (nodes, settings, credentials, logger)
         renewsCredentials = credentials == nil
     }
 
-    /// Calls an operation of AWS JSON 1.1. The next node gets the request if one is silent or busy, so a write must be safe to repeat.
+    /// Calls an AWS JSON 1.1 operation. The request goes to the next node if one is unresponsive or busy, so a write
+    /// must be idempotent.
     ///
-    /// - Returns: Any answer, also an error. That of a busy node only if no other node has a better one.
-    /// - Throws: ``ClientFailure`` if there are no credentials, or no node answers.
+    /// - Returns: The response, which may be an error. A busy node's response is returned only if no other node has a
+    ///   better one.
+    /// - Throws: ``ClientFailure`` if there are no credentials or no node responds.
     package mutating func call(
         _ operation: String, of service: String = "secretsmanager", _ write: (inout JSONWriter) -> Void
     ) async throws(ClientFailure) -> SecretsAnswer {
@@ -43,15 +46,15 @@ package struct FailoverClient: Sendable {
         defer { self.nodes = nodes }
         var busy: SecretsAnswer?
         do throws(ClientFailure) {
-            return try await nodes.ask(logger: logger) { (endpoint: APIEndpoint) async throws(ClientFailure) -> SecretsAnswer in
+            return try await nodes.send(logger: logger) { (endpoint: APIEndpoint) async throws(ClientFailure) -> SecretsAnswer in
                 let answer = try await connect(to: endpoint).call(operation, of: service, as: credentials, region: settings.region, write)
                 let failure = ClientFailure(status: answer.status, code: answer.code, message: answer.message)
-                guard failure.mayPass else { return answer }
+                guard failure.isRetryable else { return answer }
                 busy = answer
                 throw failure
             }
         } catch {
-            guard let busy, error.mayPass else { throw error }
+            guard let busy, error.isRetryable else { throw error }
             return busy
         }
     }
@@ -59,7 +62,7 @@ package struct FailoverClient: Sendable {
     package func close() async { await connection?.close() }
 
     private mutating func currentCredentials() async throws(ClientFailure) -> AccessCredentials {
-        if let credentials, !renewsCredentials || credentials.isGood(at: WallClock.seconds + Self.renewalLeadSeconds) { return credentials }
+        if let credentials, !renewsCredentials || credentials.isValid(at: WallClock.seconds + Self.renewalLeadSeconds) { return credentials }
         let new = try await nodes.fetchCredentials(settings, logger: logger)
         credentials = new
         return new

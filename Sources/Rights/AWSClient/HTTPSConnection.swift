@@ -6,10 +6,10 @@ internal import NIOHTTP1
 internal import NIOPosix
 package import TLS
 
-/// One HTTPS connection, to the cluster's API or another server, for requests one after the other. Safe from any thread.
+/// One HTTPS connection to the cluster's API or another server, for sequential requests. Thread-safe.
 package struct HTTPSConnection: Sendable {
     private static let connectTimeout = TimeAmount.seconds(5)
-    /// Longest answer, in bytes: the largest value with every character escaped has less.
+    /// The default response size limit. Exceeds the largest value with every character escaped.
     static let answerByteCountDefault = 1 << 20
 
     package let endpoint: APIEndpoint
@@ -17,10 +17,9 @@ package struct HTTPSConnection: Sendable {
 
     package var isOpen: Bool { channel.isActive }
 
-    /// - Parameters:
-    ///   - authoritiesFile: Read anew for each connection: it may have been replaced.
-    ///   - answerTimeout: By default longer than a node tries to reach the others.
-    /// - Throws: ``ClientFailure`` unless the server has proved its name.
+    /// - Parameter authoritiesFile: The CA file. Reread for each connection, since it may have been replaced.
+    /// - Parameter answerTimeout: The default is longer than the time a node spends trying to reach the other nodes.
+    /// - Throws: ``ClientFailure`` if the connection fails or the server's identity cannot be verified.
     package static func open(
         _ endpoint: APIEndpoint, authoritiesFile: String?, answerTimeout: TimeAmount = .seconds(20)
     ) async throws(ClientFailure) -> HTTPSConnection {
@@ -36,8 +35,8 @@ package struct HTTPSConnection: Sendable {
             answerByteCountMax: answerByteCountMax)
     }
 
-    /// - Parameter host: The endpoint's name, or one of its addresses. A proxy is asked for exactly this, so it cannot choose another address
-    ///   than the caller has checked.
+    /// - Parameter host: The endpoint's host name or one of its IP addresses. A proxy is given exactly this value, so
+    ///   it cannot choose a different address than the caller has checked.
     package static func open(
         _ endpoint: APIEndpoint, dialing host: String, context: TLSContext, advice: String = ClientTLS.clusterAdvice, answerTimeout: TimeAmount,
         answerByteCountMax: Int = answerByteCountDefault
@@ -47,13 +46,14 @@ package struct HTTPSConnection: Sendable {
             let loop = MultiThreadedEventLoopGroup.singleton.next()
             let ready = loop.makePromise(of: Void.self)
             do {
-                // The handlers are there in the same turn of the loop, before anything that the server says.
+                // Add the handlers in the same event loop tick as the connect, before any data from the server is read.
                 let channel = try await dial(host, port: address.port, through: proxy, on: loop).flatMapThrowing { channel in
                     let pipeline = channel.pipeline.syncOperations
                     try pipeline.addHTTPClientHandlers()
                     try pipeline.addHandler(NIOHTTPClientResponseAggregator(maxContentLength: answerByteCountMax))
-                    try pipeline.addHandler(ExchangeHandler(ready: ready, answerTimeout: answerTimeout))
-                    // Last, for it begins the handshake, and before HTTP in the way of the bytes.
+                    try pipeline.addHandler(OutgoingRequestHandler(ready: ready, answerTimeout: answerTimeout))
+                    // TLS is added last because that starts the handshake, but sits before the HTTP handlers in the
+                    // pipeline.
                     let tls = TLSHandler(session: try context.makeClientSession(to: .host(address.host)))
                     try pipeline.addHandler(tls, position: .before(try pipeline.handler(type: HTTPRequestEncoder.self)))
                     return channel
@@ -61,25 +61,25 @@ package struct HTTPSConnection: Sendable {
                 try await ready.futureResult.get()
                 return HTTPSConnection(endpoint: endpoint, channel: channel)
             } catch {
-                // Without a connection nobody else keeps the promise.
+                // If the connection failed, no handler exists to complete the promise.
                 ready.fail(error)
                 throw error
             }
         }
-        if let proxy = OutgoingProxy.choose(for: address, dialing: host, variable: Variables.text) {
+        if let proxy = OutgoingProxy.choose(for: address, dialing: host, variable: EnvironmentVariables.text) {
             return try await ProxyFallback.open(endpoint, through: proxy, advice: advice) { try await connect(through: $0) }
         }
         do { return try await connect(through: nil) } catch { throw ClientFailure(error, at: endpoint, advice: advice) }
     }
 
-    /// A channel whose bytes go to the host.
+    /// Opens a channel to the host, directly or through a proxy tunnel.
     private static func dial(_ host: String, port: UInt16, through proxy: OutgoingProxy?, on loop: any EventLoop) throws -> EventLoopFuture<
         any Channel
     > {
         let bootstrap = ClientBootstrap(group: loop).connectTimeout(connectTimeout).channelOption(.tcpOption(.tcp_nodelay), value: 1)
         guard let proxy else { return bootstrap.connect(host: host, port: Int(port)) }
         guard let target = NodeAddress(host: host, port: port) else { throw ClientFailure("no proxy can be asked for the address \(host)") }
-        // The system's authorities, as in curl: those of the server say nothing about the proxy.
+        // Verify the proxy against the system's CAs, as curl does. The server's CAs do not apply to it.
         let context = proxy.hasTLS ? try TLSContext.apiClient(trusting: nil) : nil
         return bootstrap.connect(host: proxy.address.host, port: Int(proxy.address.port)).flatMap { channel in
             let opened = loop.makePromise(of: Void.self)
@@ -93,30 +93,30 @@ package struct HTTPSConnection: Sendable {
             } catch { opened.fail(error) }
             return opened.futureResult.map { channel }.flatMapErrorThrowing { error in
                 channel.close(promise: nil)
-                guard let reason = ClientFailure.distrust(in: error) else { throw error }
+                guard let reason = ClientFailure.certificateError(in: error) else { throw error }
                 throw ClientFailure("the proxy's own certificate is not trusted (\(reason)); add its authority to the system's")
             }
         }
     }
 
-    /// - Parameter body: Wiped when it is sent: nothing else may use its storage.
-    package func post(_ uri: String = "/", headers: [(name: String, value: String)], body: ByteBuffer) async throws(ClientFailure) -> ClusterAnswer {
+    /// - Parameter body: Wiped after sending, so its storage must not be shared.
+    package func post(_ uri: String = "/", headers: [(name: String, value: String)], body: ByteBuffer) async throws(ClientFailure) -> ClientResponse {
         try await send(.POST, uri, headers: headers, body: body)
     }
 
     /// - Parameter uri: Percent-encoded.
-    package func get(_ uri: String, headers: [(name: String, value: String)]) async throws(ClientFailure) -> ClusterAnswer {
+    package func get(_ uri: String, headers: [(name: String, value: String)]) async throws(ClientFailure) -> ClientResponse {
         try await send(.GET, uri, headers: headers, body: ByteBuffer())
     }
 
     func send(
         _ method: HTTPMethod, _ uri: String, headers: [(name: String, value: String)], body: ByteBuffer
-    ) async throws(ClientFailure) -> ClusterAnswer {
+    ) async throws(ClientFailure) -> ClientResponse {
         var head = HTTPRequestHead(version: .http1_1, method: method, uri: uri)
         for (name, value) in headers { head.headers.add(name: name, value: value) }
         head.headers.add(name: "content-length", value: "\(body.readableBytes)")
-        let answer = channel.eventLoop.makePromise(of: ClusterAnswer.self)
-        channel.writeAndFlush(Exchange(head: head, body: body, answer: answer)).whenFailure { answer.fail($0) }
+        let answer = channel.eventLoop.makePromise(of: ClientResponse.self)
+        channel.writeAndFlush(OutgoingRequest(head: head, body: body, answer: answer)).whenFailure { answer.fail($0) }
         do {
             return try await withTaskCancellationHandler {
                 try await answer.futureResult.get()
@@ -127,13 +127,13 @@ package struct HTTPSConnection: Sendable {
     }
 
     package func close() async {
-        // It may have ended already.
+        // The channel may already be closed.
         try? await channel.close()
     }
 }
 
-/// What the cluster says.
-package struct ClusterAnswer: Sendable {
+/// An HTTP response from the cluster or another server.
+package struct ClientResponse: Sendable {
     package let status: Int
     package let body: SecretBytes
     package var location: String?

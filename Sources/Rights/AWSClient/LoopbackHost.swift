@@ -1,10 +1,10 @@
 internal import Glibc
 
-/// Names and addresses by which only this machine can be meant.
+/// Recognizes host names and addresses that can only refer to this machine.
 package enum LoopbackHost {
     /// Whether a `Host` header names this machine, with or without a port.
     ///
-    /// A web page that had its own name lead to 127.0.0.1 (DNS rebinding) would send that name.
+    /// Guards against DNS rebinding: a web page whose name resolves to 127.0.0.1 would send its own name.
     package static func isNamed(by header: String) -> Bool {
         if header.hasPrefix("["), let end = header.firstIndex(of: "]") {
             return isLoopback(String(header[..<end].dropFirst())) && isPort(header[header.index(after: end)...])

@@ -1,27 +1,28 @@
 internal import Encodings
 internal import Glibc
 
-/// The hosts that are dialled directly: those of `NO_PROXY`, and this machine. No name is resolved for that.
+/// The hosts that bypass the proxy: those in `NO_PROXY`, and this machine. Matching never resolves names.
 ///
-/// The variable has no standard. An entry matches here if it does in curl, in Go or in botocore, but only whole labels of a name match.
+/// The variable is not standardized. An entry matches here if it would in curl, Go or botocore, except that only whole
+/// DNS labels match.
 struct ProxyExceptions {
-    /// At a proxy these would mean the proxy's own machine.
+    /// Sent to a proxy, these would refer to the proxy's own machine.
     private static let local = ["localhost", "127.0.0.0/8", "::1", "0.0.0.0", "::"]
 
     private let entries: [String]
 
     init(_ list: String) { entries = Self.local + list.lowercased().split { $0 == "," || $0.isWhitespace }.map(String.init) }
 
-    /// - Parameter host: A name, or an address without brackets.
+    /// - Parameter host: A host name, or an IP address without brackets.
     func contains(_ host: String, port: UInt16) -> Bool {
-        let (name, address) = (Self.withoutDots(host.lowercased()), Self.bits(of: host))
+        let (name, address) = (Self.withoutEmptyLabels(host.lowercased()), Self.bits(of: host))
         return entries.contains { entry in
             let withPort = NodeAddress(entry.hasPrefix("*.") ? String(entry.dropFirst()) : entry)
             if let withPort, withPort.port != port { return false }
             let pattern = withPort?.host ?? entry
             if pattern == "*" { return true }
             if let address { return Self.network(pattern, contains: address) }
-            let domain = Self.withoutDots(pattern.hasPrefix("*.") ? String(pattern.dropFirst()) : pattern)
+            let domain = Self.withoutEmptyLabels(pattern.hasPrefix("*.") ? String(pattern.dropFirst()) : pattern)
             return !domain.isEmpty && (name == domain || name.hasSuffix("." + domain))
         }
     }
@@ -35,12 +36,12 @@ struct ProxyExceptions {
         return (start ^ address) >> (width - length) == 0
     }
 
-    /// An IPv4 address has the bits of its mapped form.
+    /// Parses an IP address. An IPv4 address is returned in its IPv4-mapped IPv6 form.
     private static func bits(of address: String) -> UInt128? {
         var bytes = [UInt8](repeating: 0, count: 16)
         guard inet_pton(AF_INET6, address.contains(":") ? address : "::ffff:" + address, &bytes) == 1 else { return nil }
         return bytes.reduce(UInt128(0)) { $0 << 8 | UInt128($1) }
     }
 
-    private static func withoutDots(_ name: String) -> String { name.split(separator: ".").joined(separator: ".") }
+    private static func withoutEmptyLabels(_ name: String) -> String { name.split(separator: ".").joined(separator: ".") }
 }

@@ -3,12 +3,12 @@ internal import NIOCore
 internal import NIOHTTP1
 internal import Telemetry
 
-/// Calls operations of our own service that change nothing, one after the other, for a command that may run for hours.
+/// Makes sequential read-only calls to the Conclave service, for commands that may run for hours.
 ///
-/// It replaces a connection that the node has closed and credentials that end, and waits while the node wants fewer calls.
+/// Reconnects when the node closes the connection, renews expiring credentials, and waits when throttled.
 package actor ReconnectingClient {
-    private static let throttlePatience = Duration.seconds(60)
-    private static let throttlePause = Duration.milliseconds(250)
+    private static let throttleRetryTimeout = Duration.seconds(60)
+    private static let throttleRetryDelay = Duration.milliseconds(250)
     private static let renewalLeadSeconds: Int64 = 60
 
     private let settings: ClientSettings
@@ -20,19 +20,19 @@ package actor ReconnectingClient {
 
     package init(_ settings: ClientSettings, answerByteCountMax: Int) { (self.settings, self.answerByteCountMax) = (settings, answerByteCountMax) }
 
-    /// - Parameter takesStale: Whether to ask for a stale read if the cluster has no majority.
-    /// - Returns: The JSON of the answer.
+    /// - Parameter allowsStaleRead: Whether to fall back to a stale read if the cluster has no quorum.
+    /// - Returns: The response's JSON body.
     /// - Throws: ``ClientFailure``.
-    package func call(_ operation: String, _ json: [UInt8], takesStale: Bool) async throws -> SecretBytes {
-        let deadline = ContinuousClock.now + Self.throttlePatience
+    package func call(_ operation: String, _ json: [UInt8], allowsStaleRead: Bool) async throws -> SecretBytes {
+        let deadline = ContinuousClock.now + Self.throttleRetryTimeout
         var isStale = false
         while true {
             let answer = try await send(operation, json, isStale: isStale)
             if answer.status == 200 { return answer.body }
             let refusal = SecretsAnswer(answer)
             if refusal.isThrottled, .now < deadline {
-                try await Task.sleep(for: Self.throttlePause)
-            } else if answer.status == 503, takesStale, !isStale {
+                try await Task.sleep(for: Self.throttleRetryDelay)
+            } else if answer.status == 503, allowsStaleRead, !isStale {
                 isStale = true
             } else if refusal.code == "UnknownOperationException" {
                 throw ClientFailure(
@@ -43,12 +43,12 @@ package actor ReconnectingClient {
         }
     }
 
-    private func send(_ operation: String, _ json: [UInt8], isStale: Bool) async throws(ClientFailure) -> ClusterAnswer {
+    private func send(_ operation: String, _ json: [UInt8], isStale: Bool) async throws(ClientFailure) -> ClientResponse {
         let (credentials, region) = (try await currentCredentials(), settings.region)
         let headers =
             [("content-type", "application/x-amz-json-1.1"), ("x-amz-target", "Conclave.\(operation)")]
             + (isStale ? [("x-conclave-consistency", "stale")] : [])
-        func send(on connection: HTTPSConnection) async throws(ClientFailure) -> ClusterAnswer {
+        func send(on connection: HTTPSConnection) async throws(ClientFailure) -> ClientResponse {
             try await connection.send(.POST, headers: headers, body: ByteBuffer(bytes: json), to: "conclave", as: credentials, region: region)
         }
         if let connection, connection.isOpen, let answer = try? await send(on: connection) { return answer }
@@ -59,7 +59,7 @@ package actor ReconnectingClient {
         return try await send(on: fresh)
     }
 
-    /// Credentials without an end are read again each time, since another program may renew them in their file.
+    /// Credentials without an expiry are reread each time, since another program may rotate them in their file.
     private func currentCredentials() async throws(ClientFailure) -> AccessCredentials {
         if let credentials, let expiry = credentials.expiry, expiry - Self.renewalLeadSeconds > WallClock.seconds { return credentials }
         let fetched = try await CredentialsFetcher(settings: settings).fetch()

@@ -2,43 +2,44 @@ package import Crypto
 internal import Encodings
 package import JSON
 
-/// What Secrets Manager or Parameter Store answers: that of a cluster, or AWS's.
+/// A response from Secrets Manager or Parameter Store, whether from a cluster or from AWS.
 package struct SecretsAnswer: Sendable {
-    /// A page of secrets, each with 50 tags, has more than the reader takes by itself.
+    /// A page of secrets with 50 tags each exceeds the JSON reader's default limit.
     private static let valuesMax = 100_000
     private static let secretMembers = ["SecretString", "SecretBinary", "RandomPassword"]
 
     package let status: Int
-    /// Nil for what is no JSON.
+    /// The parsed body, or nil if it is not JSON.
     package let members: JSONValue?
 
-    /// - Parameter hasParameters: Whether a member `Value` is that of a parameter, and not of a tag.
-    package init(_ answer: ClusterAnswer, hasParameters: Bool = false) {
+    /// - Parameter hasParameters: Whether `Value` members hold parameter values, which are secret, rather than tag
+    ///   values.
+    package init(_ answer: ClientResponse, hasParameters: Bool = false) {
         status = answer.status
         var limits = JSONLimits()
         limits.values = Self.valuesMax
         members = try? JSONReader.read(answer.body.bytes, secretMembers: hasParameters ? ["Value"] : Self.secretMembers, limits: limits)
     }
 
-    /// Of an error.
+    /// The error code, if the response is an error.
     package var code: String? { members?["__type"]?.text.map { String($0.split(separator: "#").last ?? "") } }
     package var message: String? { (members?["Message"] ?? members?["message"])?.text }
 
-    /// Why a call was refused, in the service's own words.
+    /// The service's error code and message, for display.
     package var refusal: String { (code ?? "status \(status)") + (message.map { ": \($0)" } ?? "") }
 
-    /// Whether the service wants fewer requests.
+    /// Whether the service throttled the request.
     package var isThrottled: Bool { status == 429 || code == "ThrottlingException" }
 
-    package var value: SecretValue? {
-        if case .secret(let text)? = members?["SecretString"] { return SecretValue(isText: true, bytes: text) }
-        if case .secret(let text)? = members?["SecretBinary"] { return Base64.decode(text).map { SecretValue(isText: false, bytes: $0) } }
+    package var value: FetchedSecretValue? {
+        if case .secret(let text)? = members?["SecretString"] { return FetchedSecretValue(isText: true, bytes: text) }
+        if case .secret(let text)? = members?["SecretBinary"] { return Base64.decode(text).map { FetchedSecretValue(isText: false, bytes: $0) } }
         return nil
     }
 }
 
-/// The value of a version: a text in UTF-8, or bytes.
-package struct SecretValue: Sendable, Equatable {
+/// The value of a secret version: UTF-8 text or binary data.
+package struct FetchedSecretValue: Sendable, Equatable {
     package let isText: Bool
     package let bytes: SecretBytes
 
@@ -47,7 +48,7 @@ package struct SecretValue: Sendable, Equatable {
         self.bytes = bytes
     }
 
-    package static func == (left: SecretValue, right: SecretValue) -> Bool {
+    package static func == (left: FetchedSecretValue, right: FetchedSecretValue) -> Bool {
         left.isText == right.isText && left.bytes.withUnsafeBytes { left in right.bytes.withUnsafeBytes { left.elementsEqual($0) } }
     }
 }

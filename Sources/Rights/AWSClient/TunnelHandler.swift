@@ -1,17 +1,18 @@
 internal import Encodings
 internal import NIOCore
 
-/// Asks a proxy for a tunnel (CONNECT, RFC 9110 section 9.3.6), and then passes everything on. Belongs to the channel's event loop.
+/// Requests a tunnel from a proxy (CONNECT, RFC 9110 section 9.3.6), then forwards all data. Confined to the channel's
+/// event loop.
 final class TunnelHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
-    private static let patience = TimeAmount.seconds(10)
+    private static let timeout = TimeAmount.seconds(10)
     private static let headByteCountMax = 65_536
 
     private let request: String
     private let hasCredentials: Bool
-    /// Nil once it is kept.
+    /// Completed when the tunnel opens or fails, and nil from then on.
     private var opened: EventLoopPromise<Void>?
     private var deadline: Scheduled<Void>?
     private var head: [UInt8] = []
@@ -23,21 +24,22 @@ final class TunnelHandler: ChannelInboundHandler {
         self.opened = opened
     }
 
-    /// On a channel that is active, behind the proxy's own TLS if it has that.
+    /// Sends the CONNECT request. The channel must be active, with TLS to the proxy already in place if the proxy uses
+    /// it.
     func start(on channel: any Channel) {
-        deadline = channel.eventLoop.assumeIsolated().scheduleTask(in: Self.patience) { self.finish(.failure(NoAnswerInTime())) }
+        deadline = channel.eventLoop.assumeIsolated().scheduleTask(in: Self.timeout) { self.finish(.failure(ResponseTimeoutError())) }
         channel.writeAndFlush(ByteBuffer(string: request), promise: nil)
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard opened != nil else { return context.fireChannelRead(data) }
-        // Nothing follows the head of a success: in TLS the client speaks first.
+        // No data follows the headers of a successful response, since in TLS the client sends first.
         head += unwrapInboundIn(data).readableBytesView.filter { $0 != UInt8(ascii: "\r") }
         let text = String(decoding: head, as: UTF8.self)
-        guard text.hasPrefix("HTTP/1.") || "HTTP/1.".hasPrefix(text), head.count <= Self.headByteCountMax else { return refuse(nil) }
+        guard text.hasPrefix("HTTP/1.") || "HTTP/1.".hasPrefix(text), head.count <= Self.headByteCountMax else { return fail(nil) }
         guard text.contains("\n\n") else { return }
         let status = text.split(maxSplits: 2, whereSeparator: \.isWhitespace).dropFirst().first.flatMap { Int($0) }
-        if let status, (200..<300).contains(status) { finish(.success(())) } else { refuse(status) }
+        if let status, (200..<300).contains(status) { finish(.success(())) } else { fail(status) }
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
@@ -50,8 +52,8 @@ final class TunnelHandler: ChannelInboundHandler {
         context.fireChannelInactive()
     }
 
-    /// The proxy's own words are left out: they may repeat the credentials.
-    private func refuse(_ status: Int?) {
+    /// Fails the tunnel. The proxy's response text is omitted, since it may echo the credentials.
+    private func fail(_ status: Int?) {
         let reason: String =
             switch status {
             case nil: "it does not answer in HTTP"

@@ -1,29 +1,29 @@
 package import Crypto
 internal import FoundationEssentials
 
-/// An answer of AWS's Query protocol, of which the agent wants a few elements that have text and no attributes.
+/// A response in AWS's Query protocol. Only extracts elements that contain text and have no attributes.
 package struct XMLAnswer {
     let body: SecretBytes
 
     package init(body: SecretBytes) { self.body = body }
 
-    /// The text of the first element of that name, with the characters that were escaped.
+    /// Returns the unescaped text of the first element with that name.
     package func text(_ element: String) -> String? {
         content(element) { String(decoding: $0, as: UTF8.self) }.map(Self.unescaped)
     }
 
-    /// The same for a text in Base64, which XML escapes nothing of.
+    /// Returns the first such element's text as secret bytes. Meant for Base64, which needs no unescaping.
     package func secret(_ element: String) -> SecretBytes? { content(element) { $0.isEmpty ? nil : SecretBytes(copying: $0) } }
 
-    /// The texts of all elements of that name.
+    /// Returns the unescaped texts of all elements with that name.
     package func texts(_ element: String) -> [String] {
         body.revealed.split(separator: "<\(element)>").dropFirst().map { Self.unescaped(String($0.prefix { $0 != "<" })) }
     }
 
-    /// ISO 8601, in seconds since 1970.
+    /// Parses an ISO 8601 element into seconds since 1970.
     func time(_ element: String) -> Int64? {
         guard let text = text(element)?.split(separator: ".").first else { return nil }
-        // A fraction is cut off together with the Z behind it.
+        // Dropping the fractional seconds also drops the trailing Z.
         guard let date = try? Date(text.hasSuffix("Z") ? String(text) : String(text) + "Z", strategy: .iso8601) else { return nil }
         return Int64(date.timeIntervalSince1970)
     }

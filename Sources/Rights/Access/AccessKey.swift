@@ -1,15 +1,16 @@
 package import Crypto
 
-/// An access key, as the verifier's look-up returns it.
+/// An access key, as the verifier's lookup returns it.
 package struct AccessKey: Sendable {
-    /// The 40 characters (not the 30 bytes behind them) that clients put after `AWS4` to derive signing keys.
+    /// The 40 characters (not the 30 bytes they encode) that clients append to `AWS4` to derive signing keys.
     package let secret: SecretBytes
-    /// Who signs with it.
+    /// The principal that signs with this key.
     package let principal: Principal
-    /// A key that is not active is answered like one that does not exist. So is that of a session whose role or user is gone.
+    /// An inactive key gets the same response as an unknown one. So does the key of a session whose role or user was
+    /// deleted.
     package let isActive: Bool
-    /// Differs between any two states of the key's record, for example the log index of its last change. Derived keys that were
-    /// made under another generation are dropped.
+    /// Changes whenever the key's record changes; for example, the log index of its last change. Signing keys derived
+    /// under another generation are dropped.
     package let generation: UInt64
 
     package init(secret: SecretBytes, of principal: Principal, isActive: Bool = true, generation: UInt64) {
@@ -19,6 +20,6 @@ package struct AccessKey: Sendable {
         self.generation = generation
     }
 
-    /// The public half, such as `AKIA` and 16 more characters.
+    /// The access key ID, such as `AKIA` plus 16 characters.
     package var id: String { principal.accessKeyID }
 }

@@ -1,5 +1,5 @@
 extension Principal {
-    /// Whether the caller is the root of its account, with whatever credentials.
+    /// Whether the caller is its account's root, using either a long-term key or a session.
     package var isRoot: Bool {
         switch kind {
         case .root: true
@@ -10,14 +10,14 @@ extension Principal {
 }
 
 extension Session {
-    /// What tells the sessions of a sign-in from other sessions of a root or a user, which have no name.
-    package static let signInName = "console"
+    /// The name that distinguishes console sessions from other root or user sessions, which have no name.
+    package static let consoleSessionName = "console"
 
-    /// Whether the session stands in for the access key that opened it, with all rights of that key.
-    package var isOfConsole: Bool {
+    /// Whether this is a console session, which has all the permissions of the access key that opened it.
+    package var isConsoleSession: Bool {
         switch source {
-        case .root, .user: name == Self.signInName
-        // Their callers choose the name.
+        case .root, .user: name == Self.consoleSessionName
+        // For these sessions the caller chooses the name, so it proves nothing.
         case .role, .federatedUser: false
         }
     }

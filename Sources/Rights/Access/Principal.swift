@@ -1,14 +1,14 @@
-/// Who signed a request, once the signature has been found right.
+/// The signer of a request whose signature has been verified.
 ///
-/// Immutable, and an object: it is handed on several times for each request, so a copy must cost one count of references. Whoever looks
-/// access keys up makes it once for each key or session.
+/// An immutable class, since it is passed on several times per request and a copy must cost only one retain. The access
+/// key lookup creates it once per key or session.
 package final class Principal: Equatable, Sendable {
     /// A user of an account.
     package struct User: Hashable, Sendable {
-        /// `AIDA...`; stays when the user gets another name or path.
+        /// The unique ID (`AIDA...`), which survives changes of name or path.
         package var id: String
         package var name: String
-        /// `/`, or names between slashes.
+        /// Either `/`, or segments between slashes.
         package var path: String
 
         package init(id: String, name: String, path: String = "/") {
@@ -22,32 +22,33 @@ package final class Principal: Equatable, Sendable {
         /// The root of the account.
         case root
         case user(User)
-        /// Somebody with temporary credentials.
+        /// A caller with temporary credentials.
         indirect case session(Session)
-        /// Somebody who signs nothing, and belongs to no account: the call itself says why it may be made.
+        /// The sender of an unsigned request, who belongs to no account. The call itself carries its authorization.
         case anonymous
     }
 
-    /// The account, 12 digits.
+    /// The 12-digit account ID.
     package let account: String
     package let kind: Kind
-    /// As GetCallerIdentity says it. Of a session in a role it has the role's name, but not its path.
+    /// The ARN as GetCallerIdentity reports it. For a role session it includes the role's name but not its path.
     package let arn: String
-    /// What policies know as `aws:userid`.
+    /// The value of `aws:userid` in policies.
     package let userID: String
-    /// The key that signed.
+    /// The key that signed the request.
     package let accessKeyID: String
 
-    // Every request asks for these, and ``session`` would copy all that a token says.
+    // These are stored because every request reads them, and going through ``session`` would copy the whole token's
+    // contents.
 
-    /// Whose calls count together: the unique id of the user or role behind the caller.
+    /// The unique ID of the user or role behind the caller. Calls with the same owner are counted together.
     package let ownerID: String
-    /// Whether ``ownerID`` is that of a role.
+    /// Whether ``ownerID`` identifies a role.
     package let isInRole: Bool
     /// See ``Session/runnerClaim``.
     package let runnerClaim: Session.RunnerClaim?
 
-    /// - Parameter partition: That of the ARN.
+    /// - Parameter partition: The partition to use in the ARN.
     package init(_ kind: Kind, in account: String, accessKeyID: String, partition: String = "aws") {
         self.account = account
         self.kind = kind
@@ -69,7 +70,8 @@ package final class Principal: Equatable, Sendable {
         runnerClaim = session?.runnerClaim
         switch session?.source {
         case .role(let id, _): (ownerID, isInRole) = (id, true)
-        // A user chooses the names of those whom it vouches for, as many as it likes. Those of the root have no id but their name.
+        // A user can create any number of federated names, so they all count as that user. The root's federated users
+        // have no ID but their name.
         case .federatedUser(of: let user?): (ownerID, isInRole) = (user.id, false)
         default: (ownerID, isInRole) = (userID, false)
         }
@@ -80,18 +82,18 @@ package final class Principal: Equatable, Sendable {
         self.init(.root, in: account, accessKeyID: accessKeyID, partition: partition)
     }
 
-    /// Nobody in particular: all strangers are one.
+    /// The single principal shared by all unauthenticated requests.
     package static let anonymous = Principal(.anonymous, in: "000000000000", accessKeyID: "")
 
-    /// Whether the root has signed with a long-term key, and not in a session.
+    /// Whether the root signed with a long-term key rather than a session.
     package var hasRootKey: Bool { if case .root = kind { true } else { false } }
 
-    /// What the caller's session token says; nil for a key that needs none.
+    /// The session from the caller's token; nil for a key that needs no token.
     package var session: Session? {
         if case .session(let session) = kind { session } else { nil }
     }
 
-    /// The long-term key behind the call: its own, or that with which the caller's session was opened.
+    /// The long-term key behind the call: the signing key itself, or the key that opened the caller's session.
     package var longTermKey: Session.LongTermKey? {
         switch kind {
         case .root, .user: Session.LongTermKey(id: accessKeyID, account: account)

@@ -1,12 +1,12 @@
 import Crypto
 import Encodings
 
-/// What a signature covers.
+/// Checks the signed headers and builds the canonical request that a signature covers.
 extension RequestVerifier {
-    /// AWS looks for `host` without regard to case, and only later finds that the names must be lower-case.
+    /// Like AWS, matches `host` case-insensitively; the check that names are lower-case comes later.
     static func isHostSigned(_ names: Range<Int>, in text: RawSpan) -> Bool {
         let host: StaticString = "host"
-        var matched = 0 // bytes of the current name that agree with `host`; none of a name that cannot match any more
+        var matched = 0 // leading bytes of the current name that match `host`
         var nameByteCount = 0
         for i in names {
             let byte = ASCII.lowerCased(text.byte(at: i))
@@ -24,7 +24,7 @@ extension RequestVerifier {
     static func canonicalRequest(
         _ claim: SignatureClaim, in text: RawSpan, _ request: Received, _ bytes: RawSpan
     ) throws(AuthenticationFailure) -> CanonicalRequest {
-        // All bytes but the body's, with room for the hash and for what the canonical query adds.
+        // Reserve space for everything but the body, plus the hash and the growth of the canonical query.
         var canonical = CanonicalRequest(reservingCapacity: 256 + max(0, bytes.byteCount - request.layout.body.count))
         canonical.appendRequestLine(request.layout, in: bytes, query: request.query, leavingOut: claim.signatureParameter)
         let signed = try appendSignedHeaders(claim.signedHeaders, in: text, request.layout.fields, bytes, to: &canonical)
@@ -55,9 +55,9 @@ extension RequestVerifier {
             guard isLowerCase(name, in: text), previous.map({ text.isOrdered($0, before: name) }) ?? true else {
                 throw .refused(.malformedSignedHeaders)
             }
-            let taken = canonical.appendHeader(name, of: text, fields, in: bytes)
-            guard !taken.isEmpty else { throw .refused(.absentSignedHeader(CallerText.escaped(name, of: text))) }
-            signed.formUnion(taken)
+            let matchedFields = canonical.appendHeader(name, of: text, fields, in: bytes)
+            guard !matchedFields.isEmpty else { throw .refused(.absentSignedHeader(CallerText.escaped(name, of: text))) }
+            signed.formUnion(matchedFields)
             previous = name
             start = end + 1
         }

@@ -188,7 +188,7 @@ package final class RequestVerifier: Sendable {
         let candidate = id.flatMap { keys($0, token) }
         let found = candidate.flatMap { $0.isActive && $0.id == id ? $0 : nil }
         let key = found ?? impostor
-        let signingKey = cache.signingKey(of: key, day: Self.day(credential.date, in: text), forgetting: found == nil ? id : nil) {
+        let signingKey = cache.signingKey(of: key, day: Self.day(credential.date, in: text), evicting: found == nil ? id : nil) {
             SigningKey.derive(secret: key.secret, date: text.extracting(credential.date), region: region, service: service)
         }
         let isRight = signingKey.authenticate(stringToSign).isEqualInConstantTime(to: signature)

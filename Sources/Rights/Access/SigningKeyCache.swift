@@ -1,19 +1,22 @@
 import Crypto
 internal import Threads
 
-/// Derived signing keys of one verifier, that is of one region and service, so that a request costs one HMAC and not five.
+/// Caches the derived signing keys of one verifier (one region and service), so that a request costs one HMAC instead
+/// of five.
 ///
-/// An entry belongs to one state of an access key's record: when the lookup returns another generation or another secret, what was
-/// derived from the old one is dropped. Safe from any thread.
+/// An entry is tied to one state of an access key's record: it is dropped when the lookup returns a different
+/// generation or secret. Thread-safe.
 final class SigningKeyCache: Sendable {
-    /// Most access keys held. When there are more, all are dropped; it costs four HMACs to come back.
+    /// Maximum number of cached access keys. When it is exceeded, the whole cache is cleared; rederiving a key costs
+    /// four HMACs.
     static let accessKeyCountMax = 4_096
 
-    /// A class, so that a look-up copies one reference.
+    /// A class, so that a lookup copies only one reference.
     private final class Entry: Sendable {
         let generation: UInt64
         let secret: SecretBytes
-        /// The newest first. Around midnight two days are in use; a third is never needed inside a window of minutes.
+        /// Signing keys by day, newest first. Two days are in use around midnight; a signing window of minutes never
+        /// needs a third.
         let days: [(day: UInt64, key: HMACKey)]
 
         init(_ key: AccessKey, days: [(day: UInt64, key: HMACKey)]) {
@@ -31,25 +34,24 @@ final class SigningKeyCache: Sendable {
     private let entries = SharedCache<String, Entry>(countMax: accessKeyCountMax)
     private let counts = PerThread((uses: UInt64(0), derivations: 0))
 
-    /// The signing key of `accessKey` for one day, from memory or derived now.
+    /// Returns the signing key of `accessKey` for one day, deriving it on a cache miss.
     ///
-    /// - Parameters:
-    ///   - day: The date's 8 bytes `YYYYMMDD` as a big-endian number.
-    ///   - staleID: An id that the lookup has just refused; what is held for it is dropped.
-    ///   - derive: Makes the key; called at most once, outside the lock.
-    func signingKey(of accessKey: AccessKey, day: UInt64, forgetting staleID: String?, derive: () -> HMACKey) -> HMACKey {
+    /// - Parameter day: The date's 8 bytes `YYYYMMDD` as a big-endian number.
+    /// - Parameter staleID: An access key ID that the lookup has just rejected; its entry is evicted.
+    /// - Parameter derive: Derives the key. Called at most once, outside the lock.
+    func signingKey(of accessKey: AccessKey, day: UInt64, evicting staleID: String?, derive: () -> HMACKey) -> HMACKey {
         if let staleID { entries.removeValue(for: staleID) }
-        counts.withOwn { $0.uses += 1 }
+        counts.withLocal { $0.uses += 1 }
         let id = accessKey.id
-        if let held = entries.value(for: id, where: { $0.belongs(to: accessKey) && $0.signingKey(day) != nil })?.signingKey(day) { return held }
+        if let cached = entries.value(for: id, where: { $0.belongs(to: accessKey) && $0.signingKey(day) != nil })?.signingKey(day) { return cached }
         let key = derive()
-        counts.withOwn { $0.derivations += 1 }
+        counts.withLocal { $0.derivations += 1 }
         let other = entries.value(for: id) { $0.belongs(to: accessKey) }?.days.first { $0.day != day }
         entries.insert(Entry(accessKey, days: [(day, key)] + (other.map { [$0] } ?? [])), for: id)
         return key
     }
 
-    /// How often a key was asked for and derived, and how many access keys and signing keys are held; for tests.
+    /// For tests: the numbers of lookups and derivations, and of cached access keys and signing keys.
     var statistics: (uses: UInt64, derivations: Int, accessKeys: Int, signingKeys: Int) {
         var (uses, derivations) = (UInt64(0), 0)
         let held = entries.values
@@ -57,6 +59,6 @@ final class SigningKeyCache: Sendable {
         return (uses, derivations, held.count, held.reduce(0) { $0 + $1.days.count })
     }
 
-    /// Whether anything is held for an access key; for tests.
-    func holds(_ accessKeyID: String) -> Bool { entries.value(for: accessKeyID) != nil }
+    /// For tests: whether the cache has an entry for the access key.
+    func contains(_ accessKeyID: String) -> Bool { entries.value(for: accessKeyID) != nil }
 }

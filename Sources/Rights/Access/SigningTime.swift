@@ -1,6 +1,6 @@
 internal import Encodings
 
-/// A moment as SigV4 writes it: `YYYYMMDDThhmmssZ`, the basic format of ISO 8601, in UTC, to the second.
+/// A SigV4 timestamp: `YYYYMMDDThhmmssZ`, the basic format of ISO 8601, in UTC, to the second.
 struct SigningTime: Hashable, Sendable {
     /// Length of the text, in bytes.
     static let textByteCount = 16
@@ -11,13 +11,14 @@ struct SigningTime: Hashable, Sendable {
 
     init(secondsSince1970: Int64) { self.secondsSince1970 = secondsSince1970 }
 
-    /// The second in which the moment lies.
+    /// Rounds down to a whole second.
     init(millisecondsSince1970: Int64) {
         let (seconds, rest) = millisecondsSince1970.quotientAndRemainder(dividingBy: 1000)
         secondsSince1970 = rest < 0 ? seconds - 1 : seconds
     }
 
-    /// Reads the bytes of `range`; `nil` unless they are exactly 16 ASCII characters that name an existing second. No leap seconds.
+    /// Parses the bytes of `range`. Fails unless they are exactly 16 ASCII characters that form a valid time. Leap
+    /// seconds are rejected.
     init?(_ range: Range<Int>, of text: RawSpan) {
         guard range.count == Self.textByteCount else { return nil }
         let start = range.lowerBound
@@ -39,7 +40,7 @@ struct SigningTime: Hashable, Sendable {
 
     func adding(seconds: Int64) -> SigningTime { SigningTime(secondsSince1970: secondsSince1970 + seconds) }
 
-    /// The 16 characters.
+    /// The timestamp's 16-character form.
     var text: String {
         let time = CivilTime(secondsSince1970: secondsSince1970)
         let date = time.date.year.zeroPadded(to: 4) + time.date.month.zeroPadded(to: 2) + time.date.day.zeroPadded(to: 2)

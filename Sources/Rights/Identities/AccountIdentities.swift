@@ -1,16 +1,17 @@
-/// Everything that IAM knows about one account: a value, which is made of the account's rows and tells which of them a change touched.
+/// The complete IAM state of one account, as a value that is built from the account's rows and tracks which rows have
+/// changed.
 ///
-/// Each rule of IAM is a method here, and the files around this one have them by subject. A method that throws has changed nothing. Time and new
-/// ids come in; documents come in and go out byte for byte.
+/// Each IAM operation is a method of this type, grouped by subject in the neighbouring files. A method that throws has
+/// changed nothing. The caller supplies the time and new IDs. Policy documents are stored and returned byte for byte.
 package struct AccountIdentities: Sendable {
-    /// 12 digits.
+    /// The 12-digit account ID.
     package let account: String
     package let partition: String
-    /// Nil where the account is alone.
+    /// The cluster's other accounts; nil if this account is used in isolation.
     private(set) var others: (any OtherAccounts)?
 
-    // Changed by `put` and `remove` only, which keep the rest in step.
-    var accounts = Table<AccountRecord>()
+    // Modify these tables only through `put` and `remove`, which keep the derived state consistent.
+    var accounts = Table<AccountSettingsRecord>()
     var users = Table<UserRecord>()
     var groups = Table<GroupRecord>()
     var roles = Table<RoleRecord>()
@@ -20,61 +21,61 @@ package struct AccountIdentities: Sendable {
     var providerKeys = Table<ProviderKeysRecord>()
     var lastUses = Table<LastUseRecord>()
 
-    /// How many records need another one in which way.
-    private var referenceCounts = ShardedDictionary<Reference, Int>()
-    private(set) var touched: Set<RowKey> = []
-    /// What the policies of this state mean. Copies share it until one of them changes.
-    private(set) var compiled = CompiledPolicies()
+    /// The number of records that hold each reference.
+    private var referenceCounts = ShardedDictionary<RecordReference, Int>()
+    private(set) var dirtyKeys: Set<RowKey> = []
+    /// The compiled policies of this state. Copies share the cache until one of them changes.
+    private(set) var compiled = CompiledPolicyCache()
 
-    /// - Parameter account: 12 digits.
+    /// - Parameter account: The 12-digit account ID.
     package init(account: String, partition: String, others: (any OtherAccounts)? = nil) {
         self.account = account
         self.partition = partition
         self.others = others
     }
 
-    /// The same for one question, which may show many roles: it looks through the other accounts once at most.
-    package var lookingAroundOnce: AccountIdentities {
+    /// A copy for use within one request, which may list many roles. It loads the list of other accounts at most once.
+    package var cachingOtherAccounts: AccountIdentities {
         var copy = self
-        copy.others = others.map { OthersOnce($0) }
+        copy.others = others.map { CachedOtherAccounts($0) }
         return copy
     }
 
     // MARK: Records
 
-    /// Puts a record in the place of what was there, and of the record with its id: that one may have had another name.
+    /// Inserts a record, replacing any record with the same key or the same ID; the latter may have had another name.
     mutating func put<Record: IdentityRecord>(_ record: Record) {
-        let old = record.ids.first.flatMap { self[keyPath: Record.table][id: $0] } ?? self[keyPath: Record.table][record.place]
+        let old = record.ids.first.flatMap { self[keyPath: Record.table][id: $0] } ?? self[keyPath: Record.table][record.sortKey]
         guard record != old else { return }
-        if let old, old.place != record.place { remove(old) }
+        if let old, old.sortKey != record.sortKey { remove(old) }
         install(record, byteCount: RowCoding.encode(record).count)
-        touched.insert(RowKey(record))
+        dirtyKeys.insert(RowKey(record))
     }
 
     mutating func remove<Record: IdentityRecord>(_ record: Record) {
-        uninstall(Record.self, at: record.place)
-        touched.insert(RowKey(record))
+        uninstall(Record.self, at: record.sortKey)
+        dirtyKeys.insert(RowKey(record))
     }
 
-    /// Whether any record needs another in that way.
-    func isNeeded(_ reference: Reference) -> Bool { referenceCounts[reference] != nil }
+    /// Whether any record holds this reference.
+    func isReferenced(_ reference: RecordReference) -> Bool { referenceCounts[reference] != nil }
 
-    func count(_ reference: Reference) -> Int { referenceCounts[reference] ?? 0 }
+    func count(_ reference: RecordReference) -> Int { referenceCounts[reference] ?? 0 }
 
     private mutating func install<Record: IdentityRecord>(_ record: Record, byteCount: Int) {
-        count(self[keyPath: Record.table][record.place]?.references ?? [], by: -1)
+        count(self[keyPath: Record.table][record.sortKey]?.references ?? [], by: -1)
         self[keyPath: Record.table].put(record, byteCount: byteCount + record.reservedByteCount)
         count(record.references, by: 1)
-        if Record.kind.decidesAccess { compiled = CompiledPolicies() }
+        if Record.kind.affectsAuthorization { compiled = CompiledPolicyCache() }
     }
 
-    private mutating func uninstall<Record: IdentityRecord>(_ type: Record.Type, at place: Place) {
-        count(self[keyPath: Record.table][place]?.references ?? [], by: -1)
-        self[keyPath: Record.table].remove(at: place)
-        if Record.kind.decidesAccess { compiled = CompiledPolicies() }
+    private mutating func uninstall<Record: IdentityRecord>(_ type: Record.Type, at sortKey: SortKey) {
+        count(self[keyPath: Record.table][sortKey]?.references ?? [], by: -1)
+        self[keyPath: Record.table].remove(at: sortKey)
+        if Record.kind.affectsAuthorization { compiled = CompiledPolicyCache() }
     }
 
-    private mutating func count(_ references: [Reference], by difference: Int) {
+    private mutating func count(_ references: [RecordReference], by difference: Int) {
         for reference in references {
             let count = (referenceCounts[reference] ?? 0) + difference
             referenceCounts[reference] = count == 0 ? nil : count
@@ -83,47 +84,47 @@ package struct AccountIdentities: Sendable {
 
     // MARK: Size
 
-    /// Every node holds all of it in memory.
+    /// The account's total size, all of which every node keeps in memory.
     private var byteCount: Int {
         accounts.byteCount + users.byteCount + groups.byteCount + roles.byteCount + policies.byteCount + instanceProfiles.byteCount
             + openIDProviders.byteCount + providerKeys.byteCount + lastUses.byteCount
     }
 
-    /// Refuses a change by which the account grows beyond what it may hold.
+    /// Rejects a change that grows the account beyond its size quota.
     ///
-    /// - Parameter old: The account before.
+    /// - Parameter old: The account before the change.
     package func checkGrowth(since old: AccountIdentities, quota: Quota = .accountSize) throws(IdentityFailure) {
         guard byteCount <= max(quota.max, old.byteCount) else { throw quota.exceeded }
     }
 
     // MARK: Rows
 
-    /// Takes in a row as it is stored. A row of a kind that a later release added is none of ours.
+    /// Loads a stored row. Ignores rows of a kind that a later release added.
     ///
-    /// - Throws: ``UnreadableRow`` for damage.
+    /// - Throws: ``UnreadableRow`` if the row is corrupt.
     package mutating func load(key: [UInt8], content: [UInt8]) throws(UnreadableRow) {
         guard let key = RowKey(key) else { return }
-        try load(key.kind.record, key, content)
+        try load(key.kind.recordType, key, content)
     }
 
-    /// Drops a row that is gone.
-    package mutating func forget(key: [UInt8]) {
+    /// Drops a row that was deleted from storage.
+    package mutating func unload(key: [UInt8]) {
         guard let key = RowKey(key) else { return }
-        uninstall(key.kind.record, at: key.place)
+        uninstall(key.kind.recordType, at: key.sortKey)
     }
 
-    /// The rows that changed since the last time, in the order of their keys; without content those that go.
+    /// Returns the rows changed since the last call, in key order. Deleted rows have nil content.
     package mutating func takeChanges() -> [(key: [UInt8], content: [UInt8]?)] {
-        defer { touched = [] }
-        return touched.sorted().map { ($0.bytes, content(of: $0.kind.record, at: $0.place)) }
+        defer { dirtyKeys = [] }
+        return dirtyKeys.sorted().map { ($0.bytes, content(of: $0.kind.recordType, at: $0.sortKey)) }
     }
 
     private mutating func load<Record: IdentityRecord>(_ type: Record.Type, _ key: RowKey, _ content: [UInt8]) throws(UnreadableRow) {
-        guard let record = RowCoding.decode(type, content), record.place == key.place else { throw UnreadableRow(key: key.bytes) }
+        guard let record = RowCoding.decode(type, content), record.sortKey == key.sortKey else { throw UnreadableRow(key: key.bytes) }
         install(record, byteCount: content.count)
     }
 
-    private func content<Record: IdentityRecord>(of type: Record.Type, at place: Place) -> [UInt8]? {
-        self[keyPath: Record.table][place].map { RowCoding.encode($0) }
+    private func content<Record: IdentityRecord>(of type: Record.Type, at sortKey: SortKey) -> [UInt8]? {
+        self[keyPath: Record.table][sortKey].map { RowCoding.encode($0) }
     }
 }

@@ -1,6 +1,6 @@
-/// Why IAM refuses something, in AWS's words.
+/// An IAM error, with AWS's code and message.
 package struct IdentityFailure: Error, Equatable, Sendable {
-    /// The codes of AWS (iam-api.md 3.3).
+    /// AWS's error codes (iam-api.md 3.3).
     package enum Code: String, Sendable {
         case deleteConflict = "DeleteConflict"
         case entityAlreadyExists = "EntityAlreadyExists"
@@ -8,7 +8,7 @@ package struct IdentityFailure: Error, Equatable, Sendable {
         case limitExceeded = "LimitExceeded"
         case malformedPolicyDocument = "MalformedPolicyDocument"
         case noSuchEntity = "NoSuchEntity"
-        /// Clients try again.
+        /// Clients retry after this error.
         case serviceFailure = "ServiceFailure"
         case validationError = "ValidationError"
 
@@ -23,7 +23,7 @@ package struct IdentityFailure: Error, Equatable, Sendable {
     }
 
     package let code: Code
-    /// The sentence for the caller; nil where AWS sends none.
+    /// The message for the caller; nil where AWS sends none.
     package let message: String?
 
     package init(_ code: Code, _ message: String?) {
@@ -32,14 +32,14 @@ package struct IdentityFailure: Error, Equatable, Sendable {
     }
 
     static func missing(_ message: String) -> IdentityFailure { IdentityFailure(.noSuchEntity, message) }
-    static func taken(_ message: String) -> IdentityFailure { IdentityFailure(.entityAlreadyExists, message) }
+    static func alreadyExists(_ message: String) -> IdentityFailure { IdentityFailure(.entityAlreadyExists, message) }
 
-    /// What must be done before something can be deleted.
-    static func mustFirst(_ what: String) -> IdentityFailure { IdentityFailure(.deleteConflict, "Cannot delete entity, must \(what) first.") }
+    /// Builds a DeleteConflict error. `what` names the step that must precede the deletion.
+    static func deletionBlocked(_ what: String) -> IdentityFailure { IdentityFailure(.deleteConflict, "Cannot delete entity, must \(what) first.") }
 
     static let documentsTooLong = IdentityFailure(
         .limitExceeded, "The policy documents of this entity have more than \(Quota.documentBytesMax) bytes together. Remove white space from them.")
     static let invalidMarker = IdentityFailure(.validationError, "Invalid Marker.")
-    /// With the two blanks of the original.
+    /// The double space matches AWS's message.
     static let unreadableARN = IdentityFailure(.validationError, "Invalid ARN:  Could not be parsed!")
 }

@@ -1,6 +1,6 @@
-/// How many there may be of something (iam-api.md section 4).
+/// An IAM quota (iam-api.md section 4).
 package struct Quota: Sendable {
-    /// As the refusal names it.
+    /// The quota's name in the LimitExceeded message.
     let name: String
     package let max: Int
 
@@ -9,7 +9,7 @@ package struct Quota: Sendable {
         self.max = max
     }
 
-    // In an account.
+    // Per-account quotas.
     static let users = Quota("UsersPerAccount", 5_000)
     static let groups = Quota("GroupsPerAccount", 300)
     static let roles = Quota("RolesPerAccount", 1_000)
@@ -17,8 +17,8 @@ package struct Quota: Sendable {
     static let instanceProfiles = Quota("InstanceProfilesPerAccount", 1_000)
     static let openIDProviders = Quota("OpenIdConnectProvidersPerAccount", 100)
 
-    /// Bytes of everything that is stored of users, groups, roles and policies. AWS has no such limit, but its others would leave room for gigabytes
-    /// of white space and tags; documents that people can read stay far below this.
+    /// Total stored bytes of users, groups, roles and policies. AWS has no such limit, but its other quotas would allow
+    /// gigabytes of whitespace and tags. Ordinary documents stay far below this limit.
     package static let accountSize = Quota("IdentityBytesPerAccount", 134_217_728)
 
     static let accessKeysPerUser = Quota("AccessKeysPerUser", 2)
@@ -28,13 +28,13 @@ package struct Quota: Sendable {
     static let rolesPerInstanceProfile = Quota("InstanceSessionsPerInstanceProfile", 1)
     static let clientIDsPerProvider = Quota("ClientIdsPerOpenIdConnectProvider", 100)
 
-    // Characters of a document, white space not counted.
+    // Document sizes in characters, excluding whitespace.
     static let policySize = Quota("PolicySize", 6_144)
     static let trustPolicySize = Quota("ACLSizePerRole", 2_048)
-    /// Of a trust policy that admits people who sign in, which lists them. AWS has no such policies.
+    /// The larger limit for a trust policy that lists people who may sign in. AWS has no such policies.
     static let signInTrustPolicySize = Quota("ACLSizePerRole", 32_768)
 
-    // With refusals of their own.
+    // Limits that have their own error messages.
     static let userPolicySizeMax = 2_048
     static let groupPolicySizeMax = 5_120
     static let rolePolicySizeMax = 10_240
@@ -43,12 +43,12 @@ package struct Quota: Sendable {
     static let tagsMax = 50
     static let thumbprintsMax = 5
 
-    /// Bytes of all documents in one record. AWS counts no white space, so that a record could grow without end; this limit of ours is far above
-    /// what its quotas leave to documents that people can read.
+    /// Total bytes of all documents in one record. AWS's quotas ignore whitespace, so a record could otherwise grow
+    /// without bound. This limit is Conclave's own, and far above what those quotas allow for ordinary documents.
     static let documentBytesMax = 262_144
 
-    /// - Throws: LimitExceeded if there would be too many.
-    func admit(_ count: Int) throws(IdentityFailure) {
+    /// - Throws: LimitExceeded if `count` exceeds the quota.
+    func check(_ count: Int) throws(IdentityFailure) {
         guard count <= max else { throw exceeded }
     }
 

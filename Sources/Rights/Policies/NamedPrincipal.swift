@@ -1,4 +1,4 @@
-/// Somebody whom a policy names under `Principal` or `NotPrincipal`.
+/// A principal that a policy names under `Principal` or `NotPrincipal`.
 package enum NamedPrincipal: Hashable, Sendable {
     case everyone
     case account(String)
@@ -12,7 +12,7 @@ package enum NamedPrincipal: Hashable, Sendable {
 }
 
 extension Policy {
-    /// All whom the policy treats differently from others. `NotPrincipal` also speaks of everyone.
+    /// All principals that the policy treats specially. A `NotPrincipal` also adds `everyone`.
     package var namedPrincipals: Set<NamedPrincipal> {
         var named: Set<NamedPrincipal> = []
         for principals in statements.compactMap(\.principals) {
@@ -32,6 +32,6 @@ extension Policy {
         return named
     }
 
-    /// Whether some statement allows the action, to whomever and under whatever conditions.
+    /// Whether any statement allows the action, regardless of principal and conditions.
     package func mayAllow(_ action: Action) -> Bool { statements.contains { $0.isAllow && $0.covers(action) } }
 }

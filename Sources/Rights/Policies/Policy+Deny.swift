@@ -1,32 +1,33 @@
 extension Policy {
-    /// Whether it has a statement whose effect is Deny.
+    /// Whether the policy has a Deny statement.
     package var hasDeny: Bool { statements.contains { !$0.isAllow } }
 
-    /// Its Allow statements alone. Not for deciding a real request.
+    /// The policy's Allow statements only. Never use this to authorize a real request.
     package var withoutDenies: Policy { Policy(statements.filter(\.isAllow), for: use) }
 }
 
-/// A condition without which a Deny does not apply.
+/// A condition that must hold for a Deny to apply.
 package struct DenyCondition: Hashable, Sendable {
     /// The statement's `Sid` in quotes, or its number.
     package let statement: String
-    /// Operator and key, as the policy has them.
+    /// The operator and key, as written in the policy.
     package let text: String
     /// A request without this key does not meet the condition.
     package let key: ConditionKey
-    /// False if no value of the key can meet it either: its own values are unreadable, or it compares a list like a single value.
+    /// False if no value of the key can meet the condition either: the condition's values are unparsable, or it applies
+    /// a single-value operator to a list.
     package let isSatisfiable: Bool
 }
 
 extension Policy {
-    /// Whether a trust policy may admit tokens of the issuer that a key asks about.
+    /// Whether a trust policy may allow tokens from the issuer that the condition key refers to.
     package func admitsIssuer(of key: ConditionKey) -> Bool {
         statements.contains { statement in
             guard statement.isAllow, let principals = statement.principals else { return false }
             return principals.isInverted
                 || principals.entries.contains { principal in
                     guard case .federated(let name) = principal else { return principal == .everyone }
-                    return name == "*" || Issuer(provider: name)?.claim(askedBy: key) != nil
+                    return name == "*" || Issuer(provider: name)?.claim(referencedBy: key) != nil
                 }
         }
     }

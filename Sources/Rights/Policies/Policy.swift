@@ -1,31 +1,32 @@
 /// A policy document, compiled for its use. Cheap to copy.
 package struct Policy: Sendable {
     package let use: PolicyUse
-    /// Of a managed policy: AWS's sentences name it.
+    /// The ARN of a managed policy, which AWS's error messages include.
     package let arn: String?
     let statements: [Statement]
 
-    /// Reads a document that somebody wants to put in place.
+    /// Parses and validates a newly submitted document.
     ///
-    /// - Throws: ``PolicyError``, also for what has a meaning and yet is refused.
+    /// - Throws: ``PolicyError``, including for documents that could be evaluated but violate a rule.
     package init(_ document: String, for use: PolicyUse, arn: String? = nil) throws(PolicyError) {
         var reader = PolicyReader(use: use, isStored: false)
         statements = try reader.read(document)
-        if let flaw = reader.flaw { throw flaw }
+        if let flaw = reader.violation { throw flaw }
         (self.use, self.arn) = (use, arn)
     }
 
-    /// Reads a document that is in place. It may have unique ids as principals, and whatever an earlier release let pass: that means the same
-    /// for ever, as far as it has a meaning.
+    /// Parses a stored document. It may have unique IDs as principals, and anything that an earlier release accepted;
+    /// such documents must always keep their meaning.
     ///
-    /// - Throws: ``PolicyError`` for a document without a meaning. Whoever it hangs on must then be refused.
+    /// - Throws: ``PolicyError`` if the document cannot be evaluated. Requests that depend on the policy must then be
+    ///   denied.
     package init(stored document: String, for use: PolicyUse, arn: String? = nil) throws(PolicyError) {
         var reader = PolicyReader(use: use, isStored: true)
         statements = try reader.read(document)
         (self.use, self.arn) = (use, arn)
     }
 
-    /// Two policies of one resource decide together.
+    /// Merges two policies of one resource, so that they are evaluated together.
     package init(_ one: Policy, and other: Policy?) { (use, arn, statements) = (one.use, nil, one.statements + (other?.statements ?? [])) }
 
     init(_ statements: [Statement], for use: PolicyUse) { (self.use, arn, self.statements) = (use, nil, statements) }

@@ -3,27 +3,26 @@ internal import JSON
 
 /// The text of a policy document, as it is stored and shown.
 package enum PolicyText {
-    /// Characters that count for the quotas of IAM: all but white space (iam.md section 1).
+    /// The number of characters that count towards IAM's quotas, which exclude whitespace (iam.md section 1).
     package static func countedCharacters(of document: String) -> Int {
         document.unicodeScalars.count { $0 != " " && $0 != "\t" && $0 != "\n" && $0 != "\r" }
     }
 
-    /// Puts other names in the place of AWS principals: unique ids for ARNs when a policy is stored, ARNs for ids when it is read (iam.md
-    /// section 1). Every other byte stays as it is.
+    /// Rewrites the `AWS` principals: ARNs to unique IDs when a policy is stored, and back when it is read (iam.md
+    /// section 1). All other bytes are preserved.
     ///
-    /// - Parameters:
-    ///   - document: One that ``Policy`` has read. Text that is no JSON comes back unchanged.
-    ///   - replacement: Nil leaves a name as it is.
-    /// - Throws: What `replacement` throws.
+    /// - Parameter document: A document that ``Policy`` has parsed. Invalid JSON is returned unchanged.
+    /// - Parameter replacement: Returns the new name, or nil to keep the old one.
+    /// - Throws: Any error from `replacement`.
     package static func replacingPrincipals<Failure: Error>(
         in document: String, _ replacement: (String) throws(Failure) -> String?
     ) throws(Failure) -> String {
         var finder = PrincipalFinder()
-        // What is no JSON has no principals.
+        // Invalid JSON has no principals.
         if let json = try? JSONReader.read(document.utf8.span.bytes) { finder.visit(json, level: 0) }
-        var others: [Int: String] = [:]
-        for (number, name) in finder.principals { others[number] = try replacement(name) }
-        guard !others.isEmpty else { return document }
+        var replacements: [Int: String] = [:]
+        for (number, name) in finder.principals { replacements[number] = try replacement(name) }
+        guard !replacements.isEmpty else { return document }
 
         let text = Array(document.utf8)
         var result: [UInt8] = []
@@ -33,7 +32,7 @@ package enum PolicyText {
             if text[position] == UInt8(ascii: "\"") {
                 while text[end] != UInt8(ascii: "\"") { end += text[end] == UInt8(ascii: "\\") ? 2 : 1 }
                 end += 1
-                if let other = others[number] {
+                if let other = replacements[number] {
                     result += "\"\(JSONEscape.escaped(other))\"".utf8
                     position = end
                 }
@@ -46,15 +45,16 @@ package enum PolicyText {
     }
 }
 
-/// Counts the strings of a document in the order of its text, names of members included, so that those which are principals are found there again.
+/// Numbers a document's strings in text order, including member names, so that the principals can be located in the raw
+/// text.
 private struct PrincipalFinder {
-    /// The names that lead to a principal, from the outside.
+    /// The member names that lead to a principal, outermost first.
     private static let path: [Set<String>] = [["Statement"], ["Principal", "NotPrincipal"], ["AWS"]]
 
     private(set) var principals: [(number: Int, name: String)] = []
     private var count = 0
 
-    /// - Parameter level: How much of the path led here; nil off the path.
+    /// - Parameter level: The number of `path` components matched so far; nil when off the path.
     mutating func visit(_ json: JSONValue, level: Int?) {
         switch json {
         case .string(let text):

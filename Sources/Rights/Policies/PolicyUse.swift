@@ -1,14 +1,14 @@
-/// What a document is for. It decides what the statements must and may have (iam.md section 1).
+/// What a document is used for, which determines the required and allowed elements (iam.md section 1).
 package enum PolicyUse: Sendable {
-    /// On a user, group or role. A permissions boundary is one of these, in another place.
+    /// Attached to a user, group or role. Permissions boundaries also use this form.
     case identity
-    /// Given with AssumeRole or GetFederationToken.
+    /// Passed to AssumeRole or GetFederationToken.
     case session
-    /// On a secret, or whatever else has a policy of its own.
+    /// Attached to a secret or another resource that has its own policy.
     case resource
-    /// On a KMS key. Without a word from it, policies of the account do not count.
+    /// Attached to a KMS key. The account's identity policies apply only if the key policy delegates to them.
     case key
-    /// On a role: who may take it. Counts as that of a key does.
+    /// Attached to a role, to define who may assume it. Gates identity policies as a key policy does.
     case trust
 
     var hasPrincipals: Bool {
@@ -18,10 +18,11 @@ package enum PolicyUse: Sendable {
         }
     }
 
-    /// Whether policies of the account count only if the resource's own hands the decision to the account (iam.md section 4, step 4).
-    var isGate: Bool { self == .key || self == .trust }
+    /// Whether the account's policies apply only if the resource's policy delegates the decision to the account (iam.md
+    /// section 4, step 4).
+    var gatesIdentityPolicies: Bool { self == .key || self == .trust }
 
-    /// Whether the fields that a short ARN lacks count as `*` (iam.md section 2.3).
+    /// Whether the missing fields of a short ARN count as `*` (iam.md section 2.3).
     func completes(shortARN text: String) -> Bool {
         switch self {
         case .identity, .session: true

@@ -1,6 +1,6 @@
 extension Policy {
-    /// Whether some statement lets in everybody, under conditions that anybody can meet: for `BlockPublicPolicy` and ValidateResourcePolicy
-    /// (iam.md section 7).
+    /// Whether any statement allows everyone, under conditions that anyone can meet. Used for `BlockPublicPolicy` and
+    /// ValidateResourcePolicy (iam.md section 7).
     package var isPublic: Bool {
         statements.contains { statement in
             guard statement.isAllow, let principals = statement.principals else { return false }
@@ -10,29 +10,30 @@ extension Policy {
 }
 
 extension Condition {
-    /// Keys whose values say who or where the caller is.
+    /// Keys whose values identify the caller or its location.
     private static let pinningKeys: Set<KnownKey> = [
         .principalARN, .principalAccount, .principalOrganization, .principalOrganizationPaths, .userID, .sourceARN, .sourceAccount, .sourceIP,
         .sourceVPC, .sourceVPCEndpoint,
     ]
-    /// The widest networks that still pin a caller.
+    /// The shortest prefix lengths at which a network still restricts the caller.
     private static let (v4BitsMin, v6BitsMin) = (8, 32)
 
-    /// Whether only known callers meet it.
+    /// Whether only specific callers can meet the condition.
     var pinsCaller: Bool {
         guard case .known(let key) = key, Self.pinningKeys.contains(key), !comparison.isNegated, !comparison.isIfExists, comparison.quantifier != .all
         else { return false }
         switch values {
         case .texts(let patterns), .textsIgnoringCase(let patterns), .arns(let patterns): return !patterns.isEmpty && patterns.allSatisfy(\.isFixed)
         case .numbers(let numbers, .equal): return !numbers.isEmpty
-        case .networks(let networks): return !networks.isEmpty && networks.allSatisfy { $0.fixedBits >= ($0.isV4 ? Self.v4BitsMin : Self.v6BitsMin) }
+        case .networks(let networks): return !networks.isEmpty && networks.allSatisfy { $0.prefixLength >= ($0.isV4 ? Self.v4BitsMin : Self.v6BitsMin) }
         case .numbers, .dates, .bools, .binaries, .absence, .unreadable: return false
         }
     }
 }
 
 extension Pattern {
-    /// Whether it names somebody: at least an account, an organization or a role. A variable of the caller's names whoever calls.
+    /// Whether the pattern identifies at least an account, an organization or a role. A pattern with a variable may
+    /// match any caller.
     fileprivate var isFixed: Bool {
         if hasVariables { return false }
         if !hasWildcards { return true }

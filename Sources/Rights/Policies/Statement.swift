@@ -1,15 +1,15 @@
-/// One statement, compiled. A class, so that handing one on copies a single reference.
+/// One compiled policy statement. A class, so that passing it on copies a single reference.
 final class Statement: Sendable {
     let sid: String?
     let isAllow: Bool
-    /// Nil in policies that hang on the caller.
-    let principals: Selection<PrincipalPattern>?
-    let actions: Selection<Pattern>
-    let resources: Selection<ResourcePattern>
+    /// Nil in identity and session policies.
+    let principals: InvertibleList<PrincipalPattern>?
+    let actions: InvertibleList<Pattern>
+    let resources: InvertibleList<ResourcePattern>
     let conditions: [Condition]
 
     init(
-        sid: String?, isAllow: Bool, principals: Selection<PrincipalPattern>?, actions: Selection<Pattern>, resources: Selection<ResourcePattern>,
+        sid: String?, isAllow: Bool, principals: InvertibleList<PrincipalPattern>?, actions: InvertibleList<Pattern>, resources: InvertibleList<ResourcePattern>,
         conditions: [Condition]
     ) {
         self.sid = sid
@@ -20,11 +20,12 @@ final class Statement: Sendable {
         self.conditions = conditions
     }
 
-    /// Whether the statement has a say in a request, and how closely it means the caller. The only place that judges this.
+    /// Whether the statement applies to a request, and how specifically it matches the caller. No other code decides
+    /// this.
     ///
     /// - Parameter hasBoundary: Whether the caller has a permissions boundary.
     func applicability(to request: AccessRequest, hasBoundary: Bool, _ context: RequestContext, _ steps: StepBudget) -> Applicability {
-        guard actions.selects({ $0.matches(request.action.folded.span, context, steps) }) else { return .otherAction }
+        guard actions.selects({ $0.matches(request.action.lowercasedName.span, context, steps) }) else { return .otherAction }
         guard selects(request.resource, context, steps) else { return .otherResource }
         guard steps.take(4 * (principals?.entries.count ?? 0)), let match = match(request.caller, hasBoundary: hasBoundary) else {
             return .otherPrincipal
@@ -34,8 +35,9 @@ final class Statement: Sendable {
     }
 
     func selects(_ resource: ResourceName, _ context: RequestContext, _ steps: StepBudget) -> Bool {
-        // Section 2.2: what an exception means must be known, or it would grow into its opposite.
-        if resources.isInverted, !resources.entries.allSatisfy({ $0.isComplete(context) }) { return false }
+        // Section 2.2: a `NotResource` with an unresolved variable matches nothing, since the exception would otherwise
+        // vanish and the statement would cover too much.
+        if resources.isInverted, !resources.entries.allSatisfy({ $0.canResolveVariables(context) }) { return false }
         return resources.selects { $0.matches(resource, context, steps) }
     }
 
@@ -43,13 +45,13 @@ final class Statement: Sendable {
         guard let principals else { return .caller }
         let closest = principals.entries.lazy.compactMap { $0.match(caller) }.max()
         guard principals.isInverted else { return closest }
-        // Section 2.6: AWS denies those with a boundary, whoever is excepted.
+        // Section 2.6: AWS applies a Deny with `NotPrincipal` to every caller that has a boundary, even a listed one.
         return closest == nil || !isAllow && hasBoundary ? .everyone : nil
     }
 }
 
 extension Statement: Hashable {
-    /// Whether both say the same, whatever their names are.
+    /// Whether both statements are equivalent, ignoring their `Sid`s.
     static func == (left: Statement, right: Statement) -> Bool {
         left.isAllow == right.isAllow && left.principals == right.principals && left.actions == right.actions && left.resources == right.resources
             && left.conditions == right.conditions
@@ -63,21 +65,21 @@ extension Statement: Hashable {
     }
 }
 
-/// An element and its opposite, such as `Action` and `NotAction`.
-struct Selection<Entry: Hashable & Sendable>: Hashable, Sendable {
+/// The entries of a policy element or of its negation, such as `Action` or `NotAction`.
+struct InvertibleList<Entry: Hashable & Sendable>: Hashable, Sendable {
     let entries: [Entry]
-    /// Whether the entries are the exceptions.
+    /// Whether the entries are exclusions, as in `NotAction`.
     let isInverted: Bool
 
     func selects(_ matches: (Entry) -> Bool) -> Bool { entries.contains(where: matches) != isInverted }
 }
 
-/// Whether a statement has a say in a request, or the first thing that keeps it out.
+/// Whether a statement applies to a request, or else the first reason why it does not.
 package enum Applicability: Hashable, Sendable {
     case applies(PrincipalMatch)
     case otherAction
     case otherResource
     case otherPrincipal
-    /// By its position in the statement.
+    /// The index of the failed condition in the statement.
     case failedCondition(Int)
 }

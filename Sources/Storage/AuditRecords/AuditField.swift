@@ -1,26 +1,27 @@
-/// What a record can say. The numbers stand on disk, and are never used again; a reader passes over those that it does not know.
+/// The fields of an audit record. The numbers are stored and must never be reused; readers skip numbers that they do
+/// not know.
 package enum AuditField: UInt8, Codable, Sendable {
-    // MARK: What
+    // MARK: Action
 
-    /// As policies name it: `secretsmanager`.
+    /// The service's name as policies use it, such as `secretsmanager`.
     case service = 1
     case action = 2
     /// An ``AuditKind``.
     case kind = 3
     /// A JSON object.
     case parameters = 4
-    /// `name=value`; any number of them.
+    /// `name=value`; may repeat.
     case detail = 5
 
-    // MARK: Who
+    // MARK: Caller
 
-    /// Who may look the record up: the caller's account first, then those whose things it touched.
+    /// An account that may look up the record: first the caller's, then those whose resources the call touched.
     case account = 10
-    /// As CloudTrail has it: `IAMUser`.
+    /// The identity type as in CloudTrail, such as `IAMUser`.
     case callerType = 11
     case caller = 12
     case callerID = 13
-    /// Of a user, or of a session.
+    /// The name of a user or of a session.
     case callerName = 14
     case accessKey = 15
     /// The role of a session.
@@ -31,40 +32,40 @@ package enum AuditField: UInt8, Codable, Sendable {
     case provider = 19
     case address = 20
     case userAgent = 21
-    /// `true` for a session whose person has shown the provider a second factor; else absent.
+    /// `true` if the session's user presented a second factor to the identity provider; otherwise absent.
     case secondFactor = 22
 
-    // MARK: On what; each any number of times
+    // MARK: Resources; each field may repeat
 
     /// The name of a secret.
     case secret = 30
     /// An ARN.
     case resource = 31
-    /// A version of the ``resource`` before it, which was decrypted.
+    /// A version of the preceding ``resource`` that was decrypted.
     case versionRead = 32
-    /// The same, which was written or got a label.
+    /// A version of the preceding ``resource`` that was written or given a label.
     case versionWritten = 33
-    /// A label that ``versionWritten`` got.
+    /// A label that was given to ``versionWritten``.
     case label = 34
-    /// The key above the data key of a version that was decrypted or encrypted.
+    /// The key that wraps the data key of a version that was decrypted or encrypted.
     case key = 35
-    /// The id of an access key that was handed out.
+    /// The ID of an access key that was issued.
     case issuedKey = 36
-    /// Whom that key stands for.
+    /// The principal that the issued key belongs to.
     case issuedTo = 37
-    /// A ``resource`` that was refused in a call about several.
+    /// A ``resource`` that was denied in a call on several resources.
     case denied = 38
 
-    // MARK: What came of it
+    // MARK: Result
 
-    /// An ``AuditOutcome``. A call that was refused in part has `denied` as a second one.
+    /// An ``AuditOutcome``. A partly denied call has `denied` as a second outcome.
     case outcome = 40
     case errorCode = 41
     case errorMessage = 42
     /// Why the record was not written when its call ended.
     case addendum = 43
 
-    /// Whether a ``FileSummary`` knows its values. Part of that format.
+    /// Whether a ``FileSummary`` indexes the field's values. This is part of the summary's format.
     package var isIndexed: Bool {
         switch self {
         case .service, .action, .kind, .account, .caller, .callerName, .accessKey, .role, .secret, .outcome: true
@@ -74,14 +75,14 @@ package enum AuditField: UInt8, Codable, Sendable {
 }
 
 package enum AuditKind: String, Sendable {
-    /// Somebody's calls.
+    /// Requests made by a caller.
     case read, write
-    /// What the service does by itself.
+    /// A system event: something that the service does on its own. The name is stored.
     case act
 }
 
 package enum AuditOutcome: String, CaseIterable, Sendable {
     case ok, denied, failed
-    /// A fault of the server's: a write may be done all the same.
+    /// A server error; a write may nevertheless have been applied.
     case unknown
 }

@@ -1,7 +1,8 @@
 internal import ByteCodec
 internal import Glibc
 
-/// What a record says, as it is stored: for each field its number, its length and its text. Two of them are joined by joining their bytes.
+/// The fields of an audit record in stored form: each field's number, length and text. Two sets of fields are merged by
+/// concatenating their bytes.
 package struct AuditFields: Equatable, Sendable {
     package private(set) var bytes: [UInt8]
 
@@ -20,7 +21,7 @@ package struct AuditFields: Equatable, Sendable {
         if let text { add(field, utf8: text.utf8.span.bytes) }
     }
 
-    /// What is not UTF-8 is mended when it is read.
+    /// Adds raw text. Invalid UTF-8 is repaired when the field is read.
     package mutating func add(_ field: AuditField, utf8: RawSpan) {
         bytes.append(field.rawValue)
         bytes.write(field: utf8)
@@ -40,7 +41,7 @@ package struct AuditFields: Equatable, Sendable {
         return rest
     }
 
-    /// With each text cut to the bytes that `byteCountMax` gives its field.
+    /// Returns a copy with each text truncated to the length that `byteCountMax` gives for its field.
     package func shortened(to byteCountMax: (AuditField) -> Int) -> AuditFields {
         var short = AuditFields(capacity: 768)
         read { for (field, text) in $0 { short.add(field, utf8: text.bytes.extracting(first: byteCountMax(field))) } }
@@ -49,10 +50,10 @@ package struct AuditFields: Equatable, Sendable {
 
     package func has(_ field: AuditField) -> Bool { read { $0[field] != nil } }
 
-    /// The first text of a field.
+    /// The field's first value.
     package subscript(field: AuditField) -> String? { read { $0[field]?.text } }
 
-    /// Its texts, each once: a call that is tried again says things again.
+    /// Returns the field's values without duplicates, which a retried call may have added.
     package func all(_ field: AuditField) -> [String] {
         var texts: [String] = []
         read { for (other, text) in $0 where other == field && !texts.contains(where: text.equals) { texts.append(text.text) } }
@@ -62,7 +63,8 @@ package struct AuditFields: Equatable, Sendable {
     private func read<Result>(_ body: (FieldReader) -> Result) -> Result { bytes.withUnsafeBytes { body(FieldReader(rest: $0)) } }
 }
 
-/// Fields where they lie, for searches, which look at millions. Ends at bytes that are no field.
+/// Iterates over fields in place, without copying, since searches scan millions of them. Stops at bytes that are not a
+/// valid field.
 package struct FieldReader: Sequence, IteratorProtocol {
     var rest: UnsafeRawBufferPointer
 
@@ -84,7 +86,7 @@ package struct FieldReader: Sequence, IteratorProtocol {
         return nil
     }
 
-    /// Calls `body` for the fields that a file's summary knows.
+    /// Calls `body` for each field that a file's summary indexes.
     package func forEachIndexed(_ body: (_ field: UInt8, _ text: UnsafeRawBufferPointer) -> Void) {
         for (field, text) in self where field.isIndexed { body(field.rawValue, text) }
     }
@@ -97,7 +99,8 @@ extension UnsafeRawBufferPointer {
 
     package func part(_ start: Int, _ count: Int) -> Self { Self(rebasing: self[start..<(start + count)]) }
     package func part(from start: Int) -> Self { Self(rebasing: self[start...]) }
-    // One for each type: another module would run a generic one unspecialised, several times for each record of a file.
+    // These are not generic, since another module would run a generic version unspecialised, several times for each
+    // record of a file.
     package func number(at offset: Int) -> UInt32 { UInt32(bigEndian: loadUnaligned(fromByteOffset: offset, as: UInt32.self)) }
     package func number(at offset: Int) -> UInt64 { UInt64(bigEndian: loadUnaligned(fromByteOffset: offset, as: UInt64.self)) }
     package func number(at offset: Int) -> Int64 { Int64(bigEndian: loadUnaligned(fromByteOffset: offset, as: Int64.self)) }

@@ -2,11 +2,12 @@ package import ByteCodec
 internal import Crypto
 internal import Synchronization
 
-/// One call or act: `time (8) | request (16) | fields`. It gets CloudTrail's form when somebody reads it.
+/// The audit record of one call or system event: `time (8) | request (16) | fields`. It is converted to CloudTrail's
+/// format when it is read.
 package struct AuditRecord: Equatable, Sendable {
-    package static let headByteCount = 24
+    package static let headerByteCount = 24
 
-    /// When it began, in milliseconds since 1970.
+    /// When the call or event began, in milliseconds since 1970.
     package var time: Int64
     package var request: AuditID
     package var fields: AuditFields
@@ -15,16 +16,16 @@ package struct AuditRecord: Equatable, Sendable {
         (self.fields, self.time, self.request) = (fields, time, request)
     }
 
-    /// Behind its length.
+    /// Writes the record with a length prefix.
     package func write(to bytes: inout [UInt8]) {
-        bytes.write(count: Self.headByteCount + fields.bytes.count, .uint32)
+        bytes.write(count: Self.headerByteCount + fields.bytes.count, .uint32)
         bytes.write(time)
         request.write(to: &bytes)
         bytes.write(raw: fields.bytes)
     }
 
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
-        let count = try reader.count(.uint32) - Self.headByteCount
+        let count = try reader.count(.uint32) - Self.headerByteCount
         guard count >= 0 else { throw .truncated }
         time = try reader.number()
         request = try AuditID(from: &reader)
@@ -32,13 +33,13 @@ package struct AuditRecord: Equatable, Sendable {
     }
 }
 
-/// The record of a call that is under way: each step adds what it learns. Safe from any thread.
-package final class OpenRecord: Sendable {
-    /// Of the operator's request that this task answers.
-    @TaskLocal package static var current: OpenRecord?
+/// Builds the audit record of a call in progress; each step adds what it learns. Thread-safe.
+package final class AuditRecordBuilder: Sendable {
+    /// The record of the admin request that this task is handling.
+    @TaskLocal package static var current: AuditRecordBuilder?
 
     private let state: Mutex<AuditRecord>
-    private let hasWritten = Atomic(false)
+    private let hasChangedState = Atomic(false)
 
     package init(_ record: consuming AuditRecord) { state = Mutex(copy record) }
 
@@ -46,13 +47,15 @@ package final class OpenRecord: Sendable {
 
     package func add(_ body: (inout AuditFields) -> Void) { state.withLock { body(&$0.fields) } }
 
-    /// For a call that has waited: its record has the time of the answer, in milliseconds since 1970.
-    package func move(to time: Int64) { state.withLock { $0.time = time } }
+    /// Sets the record's time, in milliseconds since 1970. A call that has waited is recorded with the time of its
+    /// response.
+    package func moveTime(to time: Int64) { state.withLock { $0.time = time } }
 
-    /// Whether the call has changed the state, which keeps this record until the trail has it. See ``Receipts``.
-    package var isOwed: Bool {
-        get { hasWritten.load(ordering: .relaxed) }
-        set { hasWritten.store(newValue, ordering: .relaxed) }
+    /// Whether the call has changed the state, which then keeps this record pending until the trail has it. See
+    /// ``Receipts``.
+    package var isPendingInState: Bool {
+        get { hasChangedState.load(ordering: .relaxed) }
+        set { hasChangedState.store(newValue, ordering: .relaxed) }
     }
 }
 
@@ -81,9 +84,9 @@ package struct AuditID: Hashable, Codable, Sendable, CustomStringConvertible {
 
     package var description: String {
         var text = [UInt8](capacity: 36)
-        for place in 0..<32 {
-            if place >= 8, place <= 20, place.isMultiple(of: 4) { text.append(UInt8(ascii: "-")) }
-            let digit = UInt8(truncatingIfNeeded: (place < 16 ? high : low) >> (60 - 4 * (place % 16))) & 0xF
+        for position in 0..<32 {
+            if position >= 8, position <= 20, position.isMultiple(of: 4) { text.append(UInt8(ascii: "-")) }
+            let digit = UInt8(truncatingIfNeeded: (position < 16 ? high : low) >> (60 - 4 * (position % 16))) & 0xF
             text.append(digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10)
         }
         return String(decoding: text, as: UTF8.self)

@@ -1,6 +1,6 @@
 package import ByteCodec
 
-/// The end of a chain of records: how many there are, and a keyed hash that depends on all of them and on their order.
+/// The end of a chain of audit records: their count, and a keyed hash that covers all of them and their order.
 package struct ChainHead: Equatable, Codable, Sendable {
     package static let empty = ChainHead(count: 0, link: AuditID(high: 0, low: 0))
 

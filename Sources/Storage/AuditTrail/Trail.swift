@@ -5,14 +5,14 @@ package import NIOCore
 internal import Synchronization
 internal import Threads
 
-/// One node's chain of records. A thread of its own writes all that wait, with one sync.
+/// One node's audit trail, a hash chain of records. A dedicated thread writes all queued records with a single sync.
 ///
-/// Safe from any thread.
+/// Thread-safe.
 package final class Trail: Sendable {
-    /// What becomes of calls while the trail cannot be written.
+    /// How calls are handled while the trail cannot be written.
     package enum FailureMode: String, Sendable {
         case refuse
-        case carryOn = "continue"
+        case keepServing = "continue"
     }
 
     private struct Waiter {
@@ -22,54 +22,55 @@ package final class Trail: Sendable {
 
     private struct State {
         var head: ChainHead
-        var records = WaitingRecords()
-        /// At least one for each event loop that has records among them.
+        var records = QueuedRecords()
+        /// At least one waiter for each event loop that has records in `records`.
         var waiters: [Waiter] = []
-        /// Those whose records are being written.
-        var served: [Waiter] = []
-        /// How often ``watch()`` has found that write under way; nil while there is none.
-        var looks: Int?
-        /// Why nothing can be written.
+        /// The waiters whose records are being written.
+        var inFlightWaiters: [Waiter] = []
+        /// The number of ``checkForStall()`` calls during the current write; nil if no write is in progress.
+        var stallTicks: Int?
+        /// The reason that the trail cannot be written, if any.
         var failure: String?
-        /// Records that were not written, and how many of them a later record tells of.
+        /// The number of records that were not written, and how many of those an `AuditGap` record has since reported.
         var missedCount = 0
-        var admittedCount = 0
+        var reportedCount = 0
     }
 
-    /// How long the disk may take, in calls of ``watch()``.
-    private static let looksMax = 5
-    private static let owedMax = 10_000
+    /// The write timeout, counted in calls of ``checkForStall()``.
+    private static let stallTicksMax = 5
+    private static let pendingRecordsMax = 10_000
     /// A record must fit into a file, and into a message between nodes.
     static let recordByteCountMax = 512 << 10
 
     package let failureMode: FailureMode
     package let receipts = Receipts()
-    /// Those who make records ask it. ``append(_:on:)`` does not: what was begun before a stop is still written.
-    package let recording: Recording
+    /// Code that creates records checks this first. ``append(_:on:)`` does not, so a call that began before auditing
+    /// was switched off is still recorded.
+    package let recording: RecordingState
     package let damage = KnownDamage()
-    /// How many records there were when this process began, and when that was.
-    package let opening: (count: UInt64, time: Int64)
+    /// The record count and the time when this process started.
+    package let atStartup: (count: UInt64, time: Int64)
 
     let directory: TrailDirectory
     let clock: @Sendable () -> Int64
-    /// Held while files are deleted, and by who must not find them gone without the record that says so.
-    let deletion = Mutex(())
+    /// Held while files are deleted, and by readers that must not see files disappear without also seeing the deletion
+    /// record.
+    let deletionLock = Mutex(())
 
     private let logger: Logger
     private let state: Mutex<State>
-    /// Whether the state has a failure. Each call asks, so it is kept beside the lock.
+    /// Mirrors `state.failure != nil` outside the lock, since every call checks it.
     private let hasFailure = Atomic(false)
-    private let bell = WorkQueue<Never>(countMax: 0, byteCountMax: 0)
+    private let wakeup = WorkQueue<Never>(countMax: 0, byteCountMax: 0)
     private let thread = Mutex<WorkerThread?>(nil)
 
-    /// Finds the end of the chain, and starts the thread. ``close()`` ends it.
+    /// Finds the end of the chain and starts the writer thread. ``close()`` stops the thread.
     ///
-    /// - Parameters:
-    ///   - key: Of this node's chain alone.
-    ///   - anchored: How many of its records the cluster knows of.
-    ///   - clock: Milliseconds since 1970.
+    /// - Parameter key: The HMAC key specific to this node's chain.
+    /// - Parameter anchored: The number of the chain's records that the cluster has anchored.
+    /// - Parameter clock: Returns milliseconds since 1970.
     package init(
-        path: String, key: HMACKey, anchored: UInt64 = 0, failureMode: FailureMode, recording: Recording = Recording(isFixed: true), logger: Logger,
+        path: String, key: HMACKey, anchored: UInt64 = 0, failureMode: FailureMode, recording: RecordingState = RecordingState(isForcedOn: true), logger: Logger,
         clock: @escaping @Sendable () -> Int64
     ) throws {
         directory = TrailDirectory(path: path, key: key)
@@ -77,31 +78,33 @@ package final class Trail: Sendable {
         if let damaged {
             logger.error("a record of the audit trail is damaged; run 'conclave audit verify'", metadata: ["record": "\(damaged)"])
         }
-        (self.failureMode, self.logger, self.clock, opening) = (failureMode, logger, clock, (head.count, clock()))
+        (self.failureMode, self.logger, self.clock, atStartup) = (failureMode, logger, clock, (head.count, clock()))
         self.recording = recording
         state = Mutex(State(head: head))
-        if damaged != nil { noteDamage() }
+        if damaged != nil { reportDamage() }
         thread.withLock { $0 = WorkerThread("audit") { self.run() } }
     }
 
-    /// Of what is on disk.
+    /// The head of the records that are on disk.
     package var head: ChainHead { state.withLock { $0.head } }
     package var isFailing: Bool { hasFailure.load(ordering: .relaxed) }
-    /// Why nothing can be written.
+    /// The reason that the trail cannot be written, if any.
     package var failure: String? { state.withLock { $0.failure } }
-    /// Whether a call without a record gets no answer. A trail that is off never costs a caller the answer.
+    /// Whether a call is refused if its record cannot be written. Never true while auditing is off.
     package var isStrict: Bool { failureMode == .refuse && recording.isOn }
     package var refusesCalls: Bool { isFailing && isStrict }
-    /// Whether it is on or has records. Otherwise nothing is written for it, neither to the disk nor to the state.
+    /// Whether auditing is on or the trail has records. Otherwise nothing is written for the trail, either to disk or
+    /// to the replicated state.
     package var isInUse: Bool { recording.isOn || head.count > 0 }
-    /// Whether it has no records, in a cluster whose switch was never set.
+    /// Whether the trail is off and empty, and the cluster's audit switch was never set.
     package var isUnused: Bool { !isInUse && recording.followedIndex == 0 }
-    /// Whether calls have gone on without records for so long that the state cannot keep those of writes any more.
-    package var isGivenUp: Bool { failureMode == .carryOn && state.withLock { $0.missedCount - $0.admittedCount > Self.owedMax } }
-    /// Since this process began.
+    /// Whether so many calls were served without a record that the replicated state can hold no more pending records
+    /// for writes.
+    package var hasExceededPendingLimit: Bool { failureMode == .keepServing && state.withLock { $0.missedCount - $0.reportedCount > Self.pendingRecordsMax } }
+    /// The number of records that could not be written since this process started.
     package var missedCount: Int { state.withLock { $0.missedCount } }
 
-    /// - Returns: Whether the record is on disk. It never fails.
+    /// - Returns: A future for whether the record reached the disk. The future never fails.
     package func append(_ record: AuditRecord, on eventLoop: any EventLoop) -> EventLoopFuture<Bool> {
         let (written, isFirst): (EventLoopFuture<Bool>, Bool) = state.withLock { state in
             guard state.failure == nil, record.fields.bytes.count <= Self.recordByteCountMax else {
@@ -116,16 +119,16 @@ package final class Trail: Sendable {
             state.waiters.append(Waiter(eventLoop: ObjectIdentifier(eventLoop), promise: promise))
             return (promise.futureResult, true)
         }
-        // When the loop's turn is over, so that its other requests share the sync.
-        if isFirst { eventLoop.execute { self.bell.nudge() } }
+        // Wake the writer at the end of this loop iteration, so that the loop's other requests share the sync.
+        if isFirst { eventLoop.execute { self.wakeup.nudge() } }
         return written
     }
 
-    /// For a ``RecordBatcher``.
+    /// Queues a batch from a ``RecordBatcher``.
     ///
-    /// - Returns: False if nothing can be written; the promise is then the caller's to keep.
-    func append(_ records: WaitingRecords, promising written: EventLoopPromise<Bool>) -> Bool {
-        let isTaken = state.withLock { state in
+    /// - Returns: False if the trail cannot be written; the caller must then complete the promise.
+    func append(_ records: QueuedRecords, promising written: EventLoopPromise<Bool>) -> Bool {
+        let isAccepted = state.withLock { state in
             guard state.failure == nil else {
                 state.missedCount += records.count
                 return false
@@ -134,63 +137,64 @@ package final class Trail: Sendable {
             state.waiters.append(Waiter(eventLoop: ObjectIdentifier(written.futureResult.eventLoop), promise: written))
             return true
         }
-        if isTaken { bell.nudge() }
-        return isTaken
+        if isAccepted { wakeup.nudge() }
+        return isAccepted
     }
 
-    /// A keyed hash for a note beside the trail.
+    /// Returns an HMAC that authenticates text stored next to the trail.
     package func signature(of text: String) -> String {
         let message = Array("signature of \(text)".utf8)
         return directory.key.authenticate(message.span.bytes).hex
     }
 
-    /// Call it once a second: a disk that hangs gives no error.
-    package func watch() {
-        let hangs = state.withLock { state in
-            state.looks? += 1
-            return state.looks == Self.looksMax
+    /// Detects a hung disk, which reports no error by itself. Call once a second.
+    package func checkForStall() {
+        let isStalled = state.withLock { state in
+            state.stallTicks? += 1
+            return state.stallTicks == Self.stallTicksMax
         }
-        if hangs { fail("the disk does not answer") }
+        if isStalled { fail("the disk does not answer") }
     }
 
-    /// Writes what waits, and ends the thread.
+    /// Writes the queued records and stops the writer thread.
     package func close() {
-        bell.close()
-        // A disk that hangs keeps the thread.
+        wakeup.close()
+        // Do not join a thread that may be blocked on a hung disk.
         if !isFailing { thread.withLock { $0.take() }?.join() }
-        _ = giveUp("the node stops")
+        _ = failWaiters("the node stops")
     }
 
-    // MARK: The thread
+    // MARK: Writer thread
 
     private func run() {
-        // An event loop that wakes it has more requests to read, and those can share the sync.
+        // Avoid preempting the event loop that wakes this thread: it has more requests to read, and those can share the
+        // sync.
         WorkerThread.wakePolitely()
         var writer = ChainWriter(directory, after: head)
-        var records = WaitingRecords()
-        var lookedAt = ContinuousClock.now
+        var records = QueuedRecords()
+        var lastFileCheck = ContinuousClock.now
         while true {
-            let isClosed = bell.takeAll(waiting: 500).isClosed
-            if .now - lookedAt > .milliseconds(400) {
-                writer.look()
-                lookedAt = .now
+            let isClosed = wakeup.takeAll(waiting: 500).isClosed
+            if .now - lastFileCheck > .milliseconds(400) {
+                writer.closeFileIfStale()
+                lastFileCheck = .now
             }
-            writeWaiting(&writer, &records)
+            writeQueued(&writer, &records)
             records.removeAll()
             if isClosed { return }
         }
     }
 
-    /// - Parameter records: Empty. It takes the place of those that wait, which come back in it.
-    private func writeWaiting(_ writer: inout ChainWriter, _ records: inout WaitingRecords) {
+    /// - Parameter records: An empty buffer. It is swapped with the queue, and holds the dequeued records on return.
+    private func writeQueued(_ writer: inout ChainWriter, _ records: inout QueuedRecords) {
         let gap: Int? = state.withLock { state in
             swap(&records, &state.records)
-            swap(&state.served, &state.waiters)
-            state.looks = 0
-            return state.failure != nil || state.missedCount > state.admittedCount ? state.missedCount - state.admittedCount : nil
+            swap(&state.inFlightWaiters, &state.waiters)
+            state.stallTicks = 0
+            return state.failure != nil || state.missedCount > state.reportedCount ? state.missedCount - state.reportedCount : nil
         }
         let end = writer.head.count + UInt64(records.count)
-        // This record is also what finds out whether the disk works again.
+        // Writing this record also tests whether the disk has recovered.
         if let gap {
             records.append(
                 AuditRecord(AuditFields(.act, "AuditGap", ["count": "\(gap)", "onFailure": failureMode.rawValue]).with(.failed), at: clock()))
@@ -198,35 +202,35 @@ package final class Trail: Sendable {
         do {
             try records.withEach { try writer.write($0) }
         } catch {
-            state.withLock { ($0.head, $0.looks, $0.missedCount) = (writer.head, nil, $0.missedCount + Int(end - writer.head.count)) }
+            state.withLock { ($0.head, $0.stallTicks, $0.missedCount) = (writer.head, nil, $0.missedCount + Int(end - writer.head.count)) }
             return fail("\(error)")
         }
-        let (served, wasFailing) = state.withLock { state in
-            defer { (state.served, state.failure) = ([], nil) }
+        let (completed, wasFailing) = state.withLock { state in
+            defer { (state.inFlightWaiters, state.failure) = ([], nil) }
             hasFailure.store(false, ordering: .relaxed)
-            (state.head, state.looks) = (writer.head, nil)
-            state.admittedCount += gap ?? 0
-            return (state.served, state.failure != nil)
+            (state.head, state.stallTicks) = (writer.head, nil)
+            state.reportedCount += gap ?? 0
+            return (state.inFlightWaiters, state.failure != nil)
         }
-        for waiter in served { waiter.promise.succeed(true) }
-        if wasFailing { logger.notice("the audit trail is written again") }
+        for waiter in completed { waiter.promise.succeed(true) }
+        if wasFailing { logger.notice("the audit trail is writable again") }
     }
 
     private func fail(_ reason: String) {
-        guard giveUp(reason) else { return }
+        guard failWaiters(reason) else { return }
         let consequence = isStrict ? "this node refuses calls until it can" : "calls are answered without a record, and counted"
         logger.error("the audit trail cannot be written: \(consequence)", metadata: ["error": "\(reason)"])
     }
 
-    /// Lets nobody wait any longer. Returns whether that is news.
-    private func giveUp(_ reason: String) -> Bool {
-        let (waiters, isNews) = state.withLock { state in
-            defer { (state.records, state.waiters, state.served, state.failure) = (WaitingRecords(), [], [], reason) }
+    /// Records the failure and completes all waiters with false. Returns whether the trail was not already failing.
+    private func failWaiters(_ reason: String) -> Bool {
+        let (waiters, isNewFailure) = state.withLock { state in
+            defer { (state.records, state.waiters, state.inFlightWaiters, state.failure) = (QueuedRecords(), [], [], reason) }
             hasFailure.store(true, ordering: .relaxed)
             state.missedCount += state.records.count
-            return (state.served + state.waiters, state.failure == nil)
+            return (state.inFlightWaiters + state.waiters, state.failure == nil)
         }
         for waiter in waiters { waiter.promise.succeed(false) }
-        return isNews
+        return isNewFailure
     }
 }

@@ -1,6 +1,6 @@
 internal import ByteCodec
 
-/// What a ciphertext or a derived key is for. Part of every associated data and of every derivation label.
+/// What a ciphertext or derived key is used for. Included in all associated data and in every derivation label.
 enum Purpose: String, Sendable {
     case keyCheck = "key-check"
     case rootKey = "root-key"
@@ -21,7 +21,7 @@ enum Purpose: String, Sendable {
     case fingerprint = "fingerprint"
     case sessionSeed = "session-seed"
 
-    /// What a key for this purpose is derived with.
+    /// The KDF label for keys of this purpose.
     var derivationLabel: ShortBytes {
         ShortBytes {
             $0.write(raw: "conclave/v1/".utf8.span.bytes)
@@ -30,13 +30,14 @@ enum Purpose: String, Sendable {
     }
 }
 
-/// Bytes that are authenticated with a ciphertext but not stored in it: they say where it belongs.
+/// Bytes that are authenticated with a ciphertext but not stored in it. They bind the ciphertext to its context.
 ///
-/// Every field is preceded by its length (4 bytes, big-endian), so that no two lists of fields give the same bytes.
+/// Every field is prefixed with its length (4 bytes, big-endian), so that different field lists never produce the same
+/// bytes.
 struct AssociatedData: ByteWriter {
-    /// Nearly all fit here, and need no allocation.
+    /// Inline storage, which avoids an allocation in nearly all cases.
     private var short = ShortBytes()
-    /// Holds all bytes once they are too many for `short`.
+    /// Holds all the bytes once they no longer fit in `short`.
     private var long: [UInt8] = []
 
     init(cluster: String, purpose: Purpose, keyReference: String) {
@@ -46,7 +47,7 @@ struct AssociatedData: ByteWriter {
         append(keyReference)
     }
 
-    /// The bytes, to keep.
+    /// A copy of the bytes.
     var bytes: [UInt8] { long.isEmpty ? short.array : long }
 
     func withBytes<Result, Failure: Error>(_ body: (RawSpan) throws(Failure) -> Result) throws(Failure) -> Result {

@@ -1,9 +1,10 @@
 package import Glibc
 
-/// Who may read a file or enter a directory that is private, judged by its owner and mode.
+/// Decides from owner and mode whether a file or directory is private enough.
 ///
-/// Root may, for nobody can keep it out. A group may where this process belongs to it: so a platform hands files to a service (`fsGroup` of
-/// Kubernetes, `ssl-cert` of Debian), and so it changes files that this program wrote. Other users may not.
+/// Root may have access, since it cannot be excluded anyway. A group may have access if this process belongs to it:
+/// that is how platforms hand files to a service (Kubernetes' `fsGroup`, Debian's `ssl-cert`), and they also apply it
+/// to files that this program wrote. Other users may not have access.
 package struct FileAccess: Equatable, Sendable {
     package var owner: uid_t
     package var group: gid_t
@@ -17,7 +18,7 @@ package struct FileAccess: Equatable, Sendable {
 
     package init(_ status: stat) { self.init(owner: status.st_uid, group: status.st_gid, mode: status.st_mode) }
 
-    /// A user and the groups that it acts for.
+    /// A user and its groups.
     package struct Identity: Sendable {
         package var user: uid_t
         package var groups: Set<gid_t>
@@ -27,28 +28,28 @@ package struct FileAccess: Equatable, Sendable {
             self.groups = groups
         }
 
-        /// That of this process.
-        package static var own: Identity {
+        /// The identity of this process.
+        package static var current: Identity {
             var groups = [gid_t](repeating: 0, count: Int(max(0, getgroups(0, nil))))
             let count = getgroups(CInt(groups.count), &groups)
             return Identity(user: geteuid(), groups: Set(groups.prefix(Int(max(0, count)))).union([getegid()]))
         }
     }
 
-    /// Why somebody can come near who should not.
-    package enum Objection: Sendable {
-        case anotherOwner
-        case everybody
-        case anotherGroup
+    /// The reason that a file is not private enough.
+    package enum PrivacyViolation: Sendable {
+        case ownedByOtherUser
+        case worldAccessible
+        case accessibleToOtherGroup
     }
 
-    /// Nil if the file is private enough for a process of that identity.
-    package func objection(for process: Identity) -> Objection? {
-        if owner != process.user && owner != 0 { return .anotherOwner }
-        if mode & S_IRWXO != 0 { return .everybody }
-        // Root's group holds root. And where a file has an access list, as a credential of systemd has, the group's bits are what the list grants
-        // at most, not what the group may (acl(5)).
-        if mode & S_IRWXG != 0 && group != 0 && !process.groups.contains(group) { return .anotherGroup }
+    /// Returns nil if the file is private enough for a process with the given identity.
+    package func violation(for process: Identity) -> PrivacyViolation? {
+        if owner != process.user && owner != 0 { return .ownedByOtherUser }
+        if mode & S_IRWXO != 0 { return .worldAccessible }
+        // Group 0 is allowed because it is root's. Also, on a file with an ACL, such as a systemd credential, the group
+        // bits are the ACL mask rather than the group's permissions (acl(5)).
+        if mode & S_IRWXG != 0 && group != 0 && !process.groups.contains(group) { return .accessibleToOtherGroup }
         return nil
     }
 }

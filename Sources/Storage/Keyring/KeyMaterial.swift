@@ -2,47 +2,48 @@ package import Crypto
 
 /// One generation of a KMS key, unwrapped. It is zeroed when the last reference is released.
 package final class KeyMaterial: Sendable {
-    private static let checkByteCount = 4
+    private static let checksumByteCount = 4
 
     let wrapping: WrappingKey
     private let cluster: String
 
-    /// - Parameter wrapped: Of ``Keyring/wrapKeyMaterial(_:reference:)``.
+    /// - Parameter wrapped: The output of ``Keyring/wrapKeyMaterial(_:reference:)``.
     package init(wrapped: [UInt8], reference: String, keyring: Keyring) throws(KeyringError) {
         cluster = keyring.clusterID
         wrapping = WrappingKey(reference: reference, key: try keyring.unwrapKeyMaterial(wrapped.span.bytes, reference: reference), cluster: cluster)
     }
 
-    /// What its ciphertexts name as their key.
+    /// The key reference embedded in this key's ciphertexts.
     package var reference: String { wrapping.reference }
 
-    /// A `CiphertextBlob`: a ``MessageWrap``, then the beginning of its SHA-256, which tells a damaged blob from one of an unknown key.
+    /// Returns a `CiphertextBlob`: a ``MessageWrap`` followed by a prefix of its SHA-256, which distinguishes a damaged
+    /// blob from one made with an unknown key.
     ///
-    /// Data keys of secrets have another purpose, so no call of KMS opens one.
+    /// The data keys of secrets use a different purpose, so no KMS call can decrypt them.
     ///
-    /// - Parameter context: Names and values of the encryption context, in one order.
+    /// - Parameter context: The names and values of the encryption context, in a canonical order.
     package func encrypt(_ plaintext: SecretBytes, context: [String]) -> [UInt8] {
         let message = MessageWrap.seal(plaintext.bytes, under: wrapping, cluster: cluster, purpose: .kmsCiphertext) { data in
             for text in context { data.append(text) }
         }
-        return message + Self.check(of: message)
+        return message + Self.checksum(of: message)
     }
 
-    /// - Throws: ``KeyringError/notAuthentic`` for another key or context, and for a blob that was altered.
+    /// - Throws: ``KeyringError/notAuthentic`` if the key or context differs, or the blob was altered.
     package func decrypt(_ blob: [UInt8], context: [String]) throws(KeyringError) -> SecretBytes {
         guard Self.reference(in: blob) == reference else { throw .notAuthentic }
-        let message = Array(blob.dropLast(Self.checkByteCount))
+        let message = Array(blob.dropLast(Self.checksumByteCount))
         return try MessageWrap.open(
             message.span.bytes, cluster: cluster, purpose: .kmsCiphertext, find: { _ in wrapping },
             fields: { data in for text in context { data.append(text) } })
     }
 
-    /// The key that a blob names; nil for what is no blob.
+    /// Returns the key reference in a blob, or nil if the blob is malformed.
     package static func reference(in blob: [UInt8]) -> String? {
-        let message = Array(blob.dropLast(checkByteCount))
-        guard message.count > 3, blob.suffix(checkByteCount) == check(of: message) else { return nil }
+        let message = Array(blob.dropLast(checksumByteCount))
+        guard message.count > 3, blob.suffix(checksumByteCount) == checksum(of: message) else { return nil }
         return String(validating: message.dropFirst(3).prefix(Int(message[2])), as: UTF8.self)
     }
 
-    private static func check(of message: [UInt8]) -> ArraySlice<UInt8> { SHA256.hash(message.span.bytes).bytes.prefix(checkByteCount) }
+    private static func checksum(of message: [UInt8]) -> ArraySlice<UInt8> { SHA256.hash(message.span.bytes).bytes.prefix(checksumByteCount) }
 }

@@ -1,6 +1,6 @@
 internal import Crypto
 
-/// The keys of which each term has one, by what their references begin with.
+/// The kinds of key that exist once per key term. The raw value is the prefix of their references.
 package enum KeyFamily: String, CaseIterable {
     case domain = "domain/"
     case secretsManager = "aws/secretsmanager/"
@@ -12,11 +12,11 @@ package enum KeyFamily: String, CaseIterable {
         reference.hasPrefix(rawValue) ? UInt32(Substring(reference.utf8.dropFirst(rawValue.utf8.count))) : nil
     }
 
-    /// Nil for a key that belongs to no term: the fingerprint key, a KMS key.
+    /// Returns nil for a key that belongs to no term, such as the fingerprint key or a KMS key.
     static func term(of reference: String) -> UInt32? { allCases.first { reference.hasPrefix($0.rawValue) }?.term(of: reference) }
 }
 
-/// The keys of one keyring file, open. It never changes.
+/// The unwrapped keys of one keyring file. Immutable.
 final class KeySet: Sendable {
     /// The keys of one term.
     final class Generation: Sendable {
@@ -26,38 +26,39 @@ final class KeySet: Sendable {
         let credentials: WrappingKey
 
         fileprivate init(_ term: UInt32, of file: KeyringFile, under root: WrappingKey) throws(KeyringError) {
-            func open(_ family: KeyFamily, under above: WrappingKey) throws(KeyringError) -> WrappingKey {
+            func open(_ family: KeyFamily, under parent: WrappingKey) throws(KeyringError) -> WrappingKey {
                 let reference = family.reference(term)
-                return WrappingKey(reference: reference, key: try file.open(reference, under: above), cluster: file.clusterID)
+                return WrappingKey(reference: reference, key: try file.open(reference, under: parent), cluster: file.clusterID)
             }
             let wrapping = try open(.domain, under: root)
             self.term = term
             domain = Keyring.DomainKey(
-                wrapping: wrapping, recordSalt: HMACKey(wrapping.messageKey(.recordSalt, salt: RawSpan())),
-                recordData: AssociatedData(cluster: file.clusterID, purpose: .record, keyReference: wrapping.reference).bytes)
+                wrapping: wrapping, recordSaltKey: HMACKey(wrapping.messageKey(.recordSalt, salt: RawSpan())),
+                recordAADPrefix: AssociatedData(cluster: file.clusterID, purpose: .record, keyReference: wrapping.reference).bytes)
             secretsManager = try open(.secretsManager, under: wrapping)
             credentials = try open(.credentials, under: wrapping)
         }
     }
 
-    /// It lies under the newest domain key.
+    /// The fingerprint key is wrapped under the newest domain key.
     static let fingerprintReference = "kek/fingerprint/1"
 
     let file: KeyringFile
     let root: SecretBytes
-    /// The oldest first. There is one, and more only while the cluster gets new keys.
+    /// Oldest first. There is more than one generation only during a key rotation.
     let generations: [Generation]
     let terms: ClosedRange<UInt32>
-    /// By the references that ciphertexts name.
+    /// Indexed by the references embedded in ciphertexts.
     let keyEncryptionKeys: [String: WrappingKey]
-    /// Keys the fingerprints that `apply` compares. One for the life of the cluster: a new one would make equal values look different.
+    /// The HMAC key for the fingerprints that `apply` compares. Never rotated, since a new key would make equal values
+    /// look different.
     let fingerprintKey: HMACKey
 
     init(_ file: KeyringFile, root: SecretBytes) throws(KeyringError) {
         let rootKey = WrappingKey(root: root, id: file.rootKeyID, cluster: file.clusterID)
         let found = Set(file.keys.compactMap { KeyFamily.domain.term(of: $0.reference) }).sorted()
         generations = try found.map { term throws(KeyringError) in try Generation(term, of: file, under: rootKey) }
-        guard let oldest = generations.first, let newest = generations.last else { throw .file("the keyring lacks a domain key") }
+        guard let oldest = generations.first, let newest = generations.last else { throw .file("the keyring has no domain key") }
         self.file = file
         self.root = root
         terms = oldest.term...newest.term
@@ -67,7 +68,7 @@ final class KeySet: Sendable {
 
     func generation(withDomainKey reference: String) -> Generation? { generations.first { $0.domain.wrapping.reference == reference } }
 
-    /// Random keys for a term, as a file has them.
+    /// Generates random keys for a term, wrapped for storage in a keyring file.
     static func make(term: UInt32, fingerprintKey: SecretBytes, under root: WrappingKey, cluster: String) -> [KeyringFile.Key] {
         let bytes = SecretBytes.random(count: AESGCM.keyByteCount)
         let domain = WrappingKey(reference: KeyFamily.domain.reference(term), key: bytes, cluster: cluster)
@@ -79,7 +80,7 @@ final class KeySet: Sendable {
         ]
     }
 
-    /// These keys and those of a newer term, for a file with another root key.
+    /// Returns the existing keys plus keys for a newer term, wrapped for a file with a new root key.
     func adding(term: UInt32, under newRoot: WrappingKey) throws(KeyringError) -> [KeyringFile.Key] {
         let oldRoot = WrappingKey(root: root, id: file.rootKeyID, cluster: file.clusterID)
         let kept = try file.keys.filter { $0.reference != Self.fingerprintReference }.map { key throws(KeyringError) -> KeyringFile.Key in
@@ -100,17 +101,17 @@ extension Purpose {
 }
 
 extension KeyringFile.Key {
-    fileprivate init(_ reference: String, _ key: SecretBytes, under above: WrappingKey, cluster: String) {
-        let wrapped = MessageWrap.seal(key.bytes, under: above, cluster: cluster, purpose: Purpose(ofKey: reference)) { $0.append(reference) }
+    fileprivate init(_ reference: String, _ key: SecretBytes, under parent: WrappingKey, cluster: String) {
+        let wrapped = MessageWrap.seal(key.bytes, under: parent, cluster: cluster, purpose: Purpose(ofKey: reference)) { $0.append(reference) }
         self.init(reference: reference, wrapped: wrapped)
     }
 }
 
 extension KeyringFile {
-    fileprivate func open(_ reference: String, under above: WrappingKey) throws(KeyringError) -> SecretBytes {
+    fileprivate func open(_ reference: String, under parent: WrappingKey) throws(KeyringError) -> SecretBytes {
         guard let key = keys.first(where: { $0.reference == reference }) else { throw .unknownKey(reference: reference) }
         return try MessageWrap.open(
-            key.wrapped.span.bytes, cluster: clusterID, purpose: Purpose(ofKey: reference), find: { $0 == above.reference ? above : nil },
+            key.wrapped.span.bytes, cluster: clusterID, purpose: Purpose(ofKey: reference), find: { $0 == parent.reference ? parent : nil },
             fields: { $0.append(reference) })
     }
 }

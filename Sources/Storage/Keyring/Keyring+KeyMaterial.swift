@@ -1,8 +1,8 @@
 package import Crypto
 
-/// The material of KMS keys. The log and the state have it only wrapped, under a domain key.
+/// Wraps the material of KMS keys. The log and the state hold it only wrapped under a domain key.
 extension Keyring {
-    /// - Parameter reference: Names one generation of one key. The material opens under no other name.
+    /// - Parameter reference: Identifies one generation of one key. Unwrapping requires the same reference.
     package func wrapKeyMaterial(_ material: SecretBytes, reference: String) throws(KeyringError) -> [UInt8] {
         let domain = current.domain.wrapping
         return MessageWrap.seal(material.bytes, under: domain, cluster: clusterID, purpose: .keyEncryptionKey) { $0.append(reference) }

@@ -12,8 +12,9 @@ extension Keyring {
 
     /// Seals one row of a table: `format | term (4) | revision (8) | salt (16) | nonce (12) | ciphertext | tag`.
     ///
-    /// The same arguments give the same bytes on every node, because `apply` must: salt and nonce are a keyed hash of everything
-    /// that goes in. They repeat only when the whole row repeats, revision included, so no key and nonce ever meet two plaintexts.
+    /// The output is deterministic, because `apply` must produce the same bytes on every node: salt and nonce are a
+    /// keyed hash of all inputs. They repeat only when the whole row repeats, including its revision, so a key and
+    /// nonce are never used for two plaintexts.
     ///
     /// - Parameters:
     ///   - table: Name of the table; a row moved to another table does not open.
@@ -31,7 +32,7 @@ extension Keyring {
         }
     }
 
-    /// The same, into `output`, which has room for ``sealedByteCount(_:)`` bytes.
+    /// Seals a row into `output`, which must have room for ``sealedByteCount(_:)`` bytes.
     package func sealRecord(
         _ plaintext: RawSpan, table: String, key: RawSpan, revision: UInt64, term: UInt32, into output: UnsafeMutableRawBufferPointer
     ) throws(KeyringError) {
@@ -48,7 +49,7 @@ extension Keyring {
         var aad = recordAssociatedData(domain, table: table, key: key, revision: revision)
         let aadByteCount = aad.count
         aad.write(count: plaintext.byteCount, .uint32)
-        let synthetic = domain.recordSalt.authenticate(aad.span.bytes, plaintext)
+        let synthetic = domain.recordSaltKey.authenticate(aad.span.bytes, plaintext)
 
         output.storeBytes(of: Self.recordFormat, as: UInt8.self)
         output.storeBytes(of: term.bigEndian, toByteOffset: Self.termOffset, as: UInt32.self)
@@ -66,16 +67,16 @@ extension Keyring {
         }
     }
 
-    /// Opens a row of ``sealRecord(_:table:key:revision:term:)``.
+    /// Opens a row sealed by ``sealRecord(_:table:key:revision:term:)``.
     ///
-    /// - Throws: ``KeyringError/notAuthentic`` for a row from elsewhere or an altered one; ``KeyringError/unknownKey(reference:)``.
+    /// - Throws: ``KeyringError/notAuthentic`` for a moved or altered row; ``KeyringError/unknownKey(reference:)``.
     package func openRecord(_ sealed: RawSpan, table: String, key: RawSpan) throws(KeyringError) -> [UInt8] {
         var plaintext: [UInt8] = []
         try openRecord(sealed, table: table, key: key, into: &plaintext)
         return plaintext
     }
 
-    /// The same, in place of what `plaintext` has.
+    /// Opens a row, replacing the contents of `plaintext`.
     package func openRecord(_ sealed: RawSpan, table: String, key: RawSpan, into plaintext: inout [UInt8]) throws(KeyringError) {
         plaintext.removeAll(keepingCapacity: true)
         plaintext.append(contentsOf: repeatElement(0, count: Self.plaintextByteCount(ofRecord: sealed)))
@@ -84,7 +85,7 @@ extension Keyring {
         }
     }
 
-    /// The same, for the length of `body`. A row of up to 1 KiB lies on the stack.
+    /// Opens a row for the duration of `body`. Rows of up to 1 KiB use stack memory.
     package func withOpenRecord(_ sealed: RawSpan, table: String, key: RawSpan, _ body: (RawSpan) throws -> Void) throws {
         try withUnsafeTemporaryAllocation(byteCount: Self.plaintextByteCount(ofRecord: sealed), alignment: 1) { space in
             try openRecord(sealed, table: table, key: key, to: space)
@@ -109,13 +110,14 @@ extension Keyring {
         }
     }
 
-    /// The term that a row claims to be sealed under. `nil` if these bytes are too few for a row.
+    /// The term that a row claims to be sealed under, or `nil` if the input is too short.
     package static func term(ofRecord sealed: RawSpan) -> UInt32? {
         guard sealed.byteCount >= sealedByteCount(0) else { return nil }
         return sealed.withUnsafeBytes { UInt32(bigEndian: $0.loadUnaligned(fromByteOffset: termOffset, as: UInt32.self)) }
     }
 
-    /// The revision that a sealed row claims; it is authenticated when the row is opened. `nil` if these bytes are no row.
+    /// The revision that a sealed row claims; it is authenticated when the row is opened. `nil` if the input is not a
+    /// sealed row.
     package func recordRevision(_ sealed: RawSpan) -> UInt64? {
         sealed.withUnsafeBytes { bytes in
             guard bytes.count >= Self.saltOffset, bytes[0] == Self.recordFormat else { return nil }
@@ -125,7 +127,7 @@ extension Keyring {
 
     private func recordAssociatedData(_ domain: DomainKey, table: String, key: RawSpan, revision: UInt64) -> ShortBytes {
         ShortBytes {
-            $0.write(raw: domain.recordData)
+            $0.write(raw: domain.recordAADPrefix)
             $0.write(table, length: .uint32)
             $0.write(field: key, length: .uint32)
             $0.write(count: MemoryLayout<UInt64>.size, .uint32)
@@ -133,14 +135,15 @@ extension Keyring {
         }
     }
 
-    /// Seals an entry of the replicated log. Done once, by the node that proposes: each call gives other bytes.
+    /// Seals an entry of the replicated log. The output is randomized, so only the proposing node calls this, once per
+    /// entry.
     package func sealLogEntry(_ plaintext: RawSpan) -> [UInt8] {
         MessageWrap.seal(plaintext, under: current.domain.wrapping, cluster: clusterID, purpose: .logEntry) { _ in }
     }
 
-    /// Opens an entry of ``sealLogEntry(_:)``, in place of what `plaintext` has.
+    /// Opens an entry sealed by ``sealLogEntry(_:)``, replacing the contents of `plaintext`.
     ///
-    /// - Returns: The term that it was sealed under.
+    /// - Returns: The term that the entry was sealed under.
     /// - Throws: ``KeyringError/notAuthentic`` for an entry of another cluster or an altered one; ``KeyringError/unknownKey(reference:)``.
     @discardableResult
     package func openLogEntry(_ sealed: RawSpan, into plaintext: inout [UInt8]) throws(KeyringError) -> UInt32 {

@@ -1,13 +1,16 @@
 internal import Crypto
 
-/// Brings wrapped keys under the keys of another term. The same arguments give the same bytes on every node, because `apply` must.
+/// Re-encrypts wrapped keys under the keys of another term. The output is deterministic, because `apply` must produce
+/// the same bytes on every node.
 ///
-/// Each throws ``KeyringError/notAuthentic`` or ``KeyringError/unknownKey(reference:)`` for what does not open.
+/// The methods throw ``KeyringError/notAuthentic`` or ``KeyringError/unknownKey(reference:)`` if the input cannot be
+/// decrypted.
 extension Keyring {
-    /// The term of the key that a wrapped key or a log entry names. Nil if it names none of the cluster's own keys.
+    /// Returns the term of the key that a wrapped key or log entry refers to, or nil if that is not one of the
+    /// cluster's own keys.
     package static func term(ofWrapped blob: RawSpan) -> UInt32? { MessageWrap.header(of: blob).flatMap { KeyFamily.term(of: $0.reference) } }
 
-    /// The data key of a value under the default key. The ciphertext stays.
+    /// Rewraps the data key of a value encrypted under the default key. The ciphertext is unchanged.
     package func rewrap(_ value: EncryptedValue, for context: ValueContext, term: UInt32) throws(KeyringError) -> EncryptedValue {
         let key = try generation(term).secretsManager
         let wrapped = try MessageWrap.rewrap(value.wrappedDataKey.span.bytes, under: key, cluster: clusterID, purpose: .dataKey, find: wrappingKey) {
@@ -31,7 +34,7 @@ extension Keyring {
             fields: { $0.append(reference) })
     }
 
-    /// A sealed row. It keeps its revision, and its plaintext is wiped: it may be a private key.
+    /// Reseals a row, keeping its revision. The plaintext is wiped, since it may be a private key.
     package func resealRecord(_ sealed: [UInt8], table: String, key: [UInt8], term: UInt32) throws(KeyringError) -> [UInt8] {
         var plaintext = try openRecord(sealed.span.bytes, table: table, key: key.span.bytes)
         defer { plaintext.withUnsafeMutableBytes { wipe($0) } }

@@ -2,9 +2,10 @@ internal import ByteCodec
 internal import Crypto
 internal import Files
 
-/// How the keys of a term come and go. Each change is written to the node's keyring file, at `path`, before it is used.
+/// Adds and removes the keys of a term. Each change is written to the node's keyring file at `path` before it takes
+/// effect.
 extension Keyring {
-    /// Makes a new root key, and the keys of a term that is above all others. Does nothing if it is not.
+    /// Generates a new root key and the keys for `term`. Does nothing unless `term` is newer than all existing terms.
     package func makeKeys(term: UInt32, at path: String) throws(KeyringError) {
         try change(at: path) { file, root throws(KeyringError) in
             guard term > terms.upperBound else { return }
@@ -15,10 +16,12 @@ extension Keyring {
         }
     }
 
-    /// All keys, for a member that lacks the newest: `root key | root key id | keys`. Only for a link whose other end has proved who it is.
+    /// Exports all keys for a member that does not have the newest: `root key | root key id | keys`. Send only over a
+    /// link whose peer is authenticated.
     ///
-    /// The root key is under the domain key in use. That keeps it from nobody who has stolen the old keys, as the link must. But buffers of links
-    /// are not wiped, and what stays in them is worth nothing once the old keys are gone.
+    /// The root key is wrapped under the current domain key. This does not protect it from an attacker who has stolen
+    /// the old keys; the link must do that. But link buffers are not wiped, and the wrapping makes their leftovers
+    /// useless once the old keys are destroyed.
     package func exportForMember() -> [UInt8] {
         let keys = keys
         let root = keys.root
@@ -29,10 +32,11 @@ extension Keyring {
         return bytes
     }
 
-    /// Takes what ``exportForMember()`` made. Does nothing if this keyring has come to that term already, or beyond it.
+    /// Imports the output of ``exportForMember()``. Does nothing if this keyring already has `term` or a later one.
     ///
-    /// - Throws: ``KeyringError/notAuthentic`` unless its newest term is `term`, and it has the keys in use here.
-    package func adopt(_ exported: [UInt8], term: UInt32, at path: String) throws(KeyringError) {
+    /// - Throws: ``KeyringError/notAuthentic`` unless the export's newest term is `term` and it contains the keys
+    ///   currently in use here.
+    package func importKeys(_ exported: [UInt8], term: UInt32, at path: String) throws(KeyringError) {
         let parts = try? ByteReader.decode(exported.span.bytes) { reader throws(DecodingFailure) in
             (root: try reader.field(), id: try reader.text(), keys: try reader.keys())
         }
@@ -46,10 +50,10 @@ extension Keyring {
         }
     }
 
-    /// Destroys the keys of all earlier terms, also in drafts of the file.
-    package func forgetKeys(before term: UInt32, at path: String) throws(KeyringError) {
+    /// Destroys the keys of all earlier terms, including copies in temporary files.
+    package func destroyKeys(before term: UInt32, at path: String) throws(KeyringError) {
         try change(at: path) { file, _ throws(KeyringError) in
-            do throws(FileFailure) { try DurableFile.removeDrafts(of: path) } catch { throw .file("\(error)") }
+            do throws(FileFailure) { try DurableFile.removeTemporaryFiles(of: path) } catch { throw .file("\(error)") }
             file.keys.removeAll { KeyFamily.term(of: $0.reference) ?? term < term }
         }
     }

@@ -136,7 +136,7 @@ extension Keyring {
         try withUnsafeMutableBytes(of: &dataKey) { dataKey throws(KeyringError) in
             defer {
                 wipe(dataKey)
-                AESGCM.forgetKey()
+                AESGCM.wipeCachedKey()
             }
             try MessageWrap.open(
                 value.wrappedDataKey.bytes, expecting: value.keyReference, cluster: clusterID, purpose: .dataKey,

@@ -6,29 +6,31 @@ internal import Threads
 ///
 ///     seal -> root key -> domain keys, by term -> key-encryption keys -> one data key per secret version -> value
 ///
-/// A domain key seals log entries and metadata records and wraps the key-encryption keys. Each layer authenticates the cluster,
-/// the purpose, the key's reference and the object that the ciphertext belongs to, so that nothing decrypts anywhere but where
-/// it was put.
+/// A domain key seals log entries and metadata records, and wraps the key-encryption keys. Each layer authenticates the
+/// cluster, the purpose, the key's reference and the object that the ciphertext belongs to, so a ciphertext decrypts
+/// only in its original location.
 ///
-/// Safe from any thread. The keys are replaced as a whole (``KeySet``), and zeroed when their last user lets go of them.
+/// Thread-safe. The keys are replaced as a whole (``KeySet``), and zeroed when the last reference is released.
 package final class Keyring: Sendable {
-    /// Identifies the cluster in every associated data: 32 hexadecimal digits, chosen at random when the cluster is made.
+    /// Identifies the cluster in all associated data: 32 hexadecimal digits, chosen at random when the cluster is
+    /// created.
     package let clusterID: String
 
     private let live: PerThread<KeySet>
-    /// Set once every thread has the keys, so that a node reports no term that one of its threads lacks.
+    /// Updated only after every thread has the keys, so that a node never reports a term that one of its threads is
+    /// missing.
     private let liveTerms: Mutex<ClosedRange<UInt32>>
-    /// Held while the file is written. Those who only use keys do not wait for it.
-    private let changing = Mutex(())
+    /// Held while the file is written. Using keys does not take this lock.
+    private let changeLock = Mutex(())
     private let termInUse = Atomic<UInt32>(0)
 
-    /// A domain key and what is derived from it once.
+    /// A domain key with values precomputed from it.
     struct DomainKey: Sendable {
         let wrapping: WrappingKey
-        /// Makes the salts of records: see ``Keyring/sealRecord(_:table:key:revision:term:)``.
-        let recordSalt: HMACKey
-        /// What is authenticated with every record, before what says which it is.
-        let recordData: [UInt8]
+        /// Derives the salts of records; see ``Keyring/sealRecord(_:table:key:revision:term:)``.
+        let recordSaltKey: HMACKey
+        /// The prefix of every record's associated data. The fields that identify the record follow it.
+        let recordAADPrefix: [UInt8]
     }
 
     /// Makes the keys of a new cluster and writes them, wrapped, to `path`.
@@ -51,7 +53,7 @@ package final class Keyring: Sendable {
         try SealedKeyring(path: path).open(with: seal)
     }
 
-    /// The same with the bytes of such a file, as ``encoded`` gives them; `path` says where they come from.
+    /// Opens a keyring from a file's bytes, as returned by ``encoded``. `path` is used in error messages.
     package static func open(_ bytes: [UInt8], from path: String, seal: SealKey) throws(KeyringError) -> Keyring {
         try SealedKeyring(bytes, from: path).open(with: seal)
     }
@@ -65,7 +67,7 @@ package final class Keyring: Sendable {
         return keyring
     }
 
-    /// The bytes of the keyring's file: wrapped keys, worth nothing without the seal.
+    /// The bytes of the keyring file. The keys in it are wrapped, and unusable without a seal.
     package var encoded: [UInt8] { file.encode() }
 
     /// Writes the keyring's file.
@@ -81,7 +83,7 @@ package final class Keyring: Sendable {
 
     // MARK: Building
 
-    /// What encrypted values name as their key, until the cluster gets new keys.
+    /// The key reference of values encrypted under the default key, until the first key rotation.
     package static let secretsManagerKey = KeyFamily.secretsManager.reference(1)
 
     static func newKeys(clusterID: String, root: WrappingKey) -> [KeyringFile.Key] {
@@ -96,7 +98,7 @@ package final class Keyring: Sendable {
         liveTerms = Mutex(keys.terms)
     }
 
-    /// The keys as they are now, whatever becomes of this keyring.
+    /// Returns a snapshot of the current keys that later changes to this keyring do not affect.
     package func copy() -> Keyring {
         let copy = Keyring(keys)
         copy.use(term: currentTerm)
@@ -105,9 +107,10 @@ package final class Keyring: Sendable {
 
     // MARK: Changing
 
-    /// Changes keys or seals, one change at a time. They are in use once they are known to open and are on the disk.
+    /// Changes keys or seals, one change at a time. The new keys take effect only after they unwrap successfully and
+    /// are on disk.
     func change(at path: String, _ body: (_ file: inout KeyringFile, _ root: inout SecretBytes) throws(KeyringError) -> Void) throws(KeyringError) {
-        try changing.withLock { _ throws(KeyringError) in
+        try changeLock.withLock { _ throws(KeyringError) in
             var (file, root) = (self.file, self.root)
             try body(&file, &root)
             let changed = try KeySet(file, root: root)
@@ -117,18 +120,19 @@ package final class Keyring: Sendable {
         }
     }
 
-    /// Encrypts under the keys of that term from now on. The state says when, for every node must have them first. It never goes back.
+    /// Encrypts with the keys of `term` from now on. The replicated state decides when, since every node must have the
+    /// keys first. The term never decreases.
     package func use(term: UInt32) { termInUse.max(term, ordering: .sequentiallyConsistent) }
 
-    // MARK: Look-up
+    // MARK: Lookup
 
-    /// The term whose keys encrypt what is new.
+    /// The term whose keys encrypt new data.
     package var currentTerm: UInt32 { current.term }
-    /// From the oldest term whose keys are here to the newest.
+    /// The range of terms whose keys this keyring holds.
     package var terms: ClosedRange<UInt32> { liveTerms.withLock { $0 } }
 
-    var keys: KeySet { live.withOwn { $0 } }
-    /// The wrapped keys and their names. Take both from ``keys`` where it must fit ``root``.
+    var keys: KeySet { live.withLocal { $0 } }
+    /// The wrapped keys and their references. If the file must match ``root``, read both from a single ``keys`` value.
     var file: KeyringFile { keys.file }
     var root: SecretBytes { keys.root }
 

@@ -1,14 +1,14 @@
 internal import ByteCodec
 
-/// The wrapped keys of a node, as they lie on disk: nothing in it is usable without the seal.
+/// A node's wrapped keys in their on-disk format. Nothing in the file is usable without a seal.
 ///
 ///     magic | cluster id | seal kind | root key id | root key under the seal | number of keys | (reference | wrapped key) ...
 ///
-/// Every field is preceded by its length. Keys named `domain/<term>` are wrapped under the root key, all others under a domain key.
-/// The kind is `file` for one ``SealKey``, or that of ``SealSlots``.
+/// Every field is prefixed with its length. Keys named `domain/<term>` are wrapped under the root key, all others under
+/// a domain key. The seal kind is `file` for a single ``SealKey``, or ``SealSlots/kind``.
 struct KeyringFile: Equatable {
     private static let magic = Array("conclave-keyring-1\n".utf8)
-    /// Most keys in one file.
+    /// Maximum number of keys in one file.
     fileprivate static let keyCountMax = 100_000
 
     struct Key: Equatable {
@@ -21,7 +21,7 @@ struct KeyringFile: Equatable {
     var rootKeyID: String
     var sealedRootKey: [UInt8]
     var keys: [Key]
-    /// What ``sealedRootKey`` is under. Known once the file is opened, and no field of it.
+    /// The seals that protect ``sealedRootKey``. Set when the file is opened; not encoded as a field.
     var seals: [Seal] = []
 
     func encode() -> [UInt8] {
@@ -40,7 +40,7 @@ struct KeyringFile: Equatable {
         self.keys = keys
     }
 
-    /// `nil` for bytes that are not a whole keyring of a known format.
+    /// Returns `nil` unless `bytes` is a complete keyring in a known format.
     init?(decoding bytes: [UInt8]) {
         let file = try? ByteReader.decode(bytes.span.bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.magic)
@@ -52,7 +52,7 @@ struct KeyringFile: Equatable {
         self = file
     }
 
-    /// What the seal authenticates together with the root key.
+    /// The associated data that a seal authenticates together with the root key.
     var sealContext: [UInt8] {
         var context: [UInt8] = []
         context.write(clusterID, length: .uint32)
@@ -61,7 +61,7 @@ struct KeyringFile: Equatable {
     }
 }
 
-/// The wrapped keys, as a file and a node that joins get them.
+/// Encodes the wrapped keys for a keyring file or a joining node.
 extension ByteWriter {
     mutating func write(_ keys: [KeyringFile.Key]) {
         write(list: keys, length: .uint32) {

@@ -1,15 +1,15 @@
 internal import ByteCodec
 internal import Crypto
 
-/// A long-lived key above the data keys: it never encrypts a message itself.
+/// A long-lived key in the hierarchy above the data keys. It never encrypts a message directly.
 ///
 /// Each message gets a key of its own, derived with a 128-bit salt, so that no limit on random nonces is ever reached
 /// (SP 800-38D allows 2^32 messages under one key with random nonces).
 struct WrappingKey: Sendable {
-    /// Names the key inside the ciphertexts that it makes, for example `domain/1`.
+    /// Identifies the key in its ciphertexts, for example `domain/1`.
     let reference: String
     private let derivation: HMACKey
-    /// The cluster whose log entries are under this key.
+    /// The ID of the cluster whose log entries this key encrypts.
     fileprivate let cluster: String
 
     init(reference: String, key: SecretBytes, cluster: String) {
@@ -18,14 +18,14 @@ struct WrappingKey: Sendable {
         self.cluster = cluster
     }
 
-    /// Lends `body` the key for one message.
+    /// Calls `body` with the derived key for one message.
     func withMessageKey<Result, Failure: Error>(
         _ purpose: Purpose, salt: RawSpan, _ body: (RawSpan) throws(Failure) -> Result
     ) throws(Failure) -> Result {
         try KBKDF.withDerivedKey(from: derivation, label: purpose.derivationLabel.span.bytes, context: salt, body)
     }
 
-    /// The same key, to keep.
+    /// Returns the derived key for one message as an owned copy.
     func messageKey(_ purpose: Purpose, salt: RawSpan) -> SecretBytes {
         KBKDF.derive(key: derivation, label: purpose.derivationLabel.span.bytes, context: salt)
     }
@@ -41,15 +41,16 @@ package enum MessageWrap {
     static let saltByteCount = 16
     private static let randomByteCount = saltByteCount + AESGCM.nonceByteCount
 
-    /// Encrypts `plaintext` with fresh salt and nonce. `fields` finishes the associated data with what the message belongs to.
+    /// Encrypts `plaintext` with a fresh salt and nonce. `fields` appends the message's context to the associated data.
     static func seal(
         _ plaintext: RawSpan, under key: WrappingKey, cluster: String, purpose: Purpose, fields: (inout AssociatedData) -> Void
     ) -> [UInt8] {
         seal(plaintext, under: key, random: SecureRandom.bytes(randomByteCount), cluster: cluster, purpose: purpose, fields: fields)
     }
 
-    /// Brings a blob under another key, with the same bytes on every node: salt and nonce are a keyed hash of the old blob, which was
-    /// just found to hold this plaintext for these fields. So they repeat only when the whole message does.
+    /// Re-encrypts a blob under another key, producing the same bytes on every node. Salt and nonce are a keyed hash of
+    /// the old blob, which was just verified to hold this plaintext for these fields, so they repeat only when the
+    /// whole message does.
     static func rewrap(
         _ blob: RawSpan, under key: WrappingKey, cluster: String, purpose: Purpose, find: (String) -> WrappingKey?,
         fields: (inout AssociatedData) -> Void
@@ -78,16 +79,17 @@ package enum MessageWrap {
         return blob
     }
 
-    /// Decrypts a blob of ``seal(_:under:cluster:purpose:fields:)``; `find` gives the key that the blob names.
+    /// Decrypts a blob made by ``seal(_:under:cluster:purpose:fields:)``. `find` looks up the key that the blob refers
+    /// to.
     ///
-    /// - Throws: ``KeyringError/notAuthentic``, whatever differs; ``KeyringError/unknownKey(reference:)``.
+    /// - Throws: ``KeyringError/notAuthentic`` for any mismatch; ``KeyringError/unknownKey(reference:)``.
     static func open(
         _ blob: RawSpan, cluster: String, purpose: Purpose, find: (String) -> WrappingKey?, fields: (inout AssociatedData) -> Void
     ) throws(KeyringError) -> SecretBytes {
         try open(blob, purpose: purpose, find: find, associatedData: { associatedData(cluster, purpose, $0, fields) }, with: AESGCM.open)
     }
 
-    /// The same for a wrapped key, into memory that has exactly its length. The caller calls `AESGCM.forgetKey`.
+    /// Decrypts a wrapped key into a buffer of exactly its length. The caller must then call `AESGCM.wipeCachedKey`.
     ///
     /// - Parameter reference: See ``header(of:expecting:)``.
     static func open(
@@ -109,7 +111,7 @@ package enum MessageWrap {
         return aad
     }
 
-    /// Opens an entry of the log: no secret, but ciphertext again.
+    /// Decrypts a log entry into ordinary memory, since any secrets in the entry are themselves ciphertext.
     static func openLogEntry(_ blob: RawSpan, into plaintext: inout [UInt8], find: (String) -> WrappingKey?) throws(KeyringError) {
         try open(blob, purpose: .logEntry, find: find, associatedData: { associatedData($0.cluster, .logEntry, $0) { _ in } }) {
             sealed, key, nonce, aad throws(CryptoError) in
@@ -117,9 +119,9 @@ package enum MessageWrap {
         }
     }
 
-    /// The key that a blob names, and where its salt begins. Nil for bytes that are no blob.
+    /// Returns a blob's key reference and the offset of its salt, or nil if the blob is malformed.
     ///
-    /// - Parameter known: A reference that is likely to come. Its text is used again then.
+    /// - Parameter known: The likely reference. If it matches, its string is reused to avoid an allocation.
     static func header(of blob: RawSpan, expecting known: String = "") -> (reference: String, end: Int)? {
         blob.withUnsafeBytes { bytes in
             guard bytes.count > 3, bytes[0] == version, bytes[1] == algorithm else { return nil }

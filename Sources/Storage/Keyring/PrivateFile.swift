@@ -2,29 +2,29 @@ package import Crypto
 internal import Files
 internal import Glibc
 
-/// Files that others may not read: keys, seals, certificates' keys.
+/// Files that other users must not read: keyrings, seal keys and certificates' private keys.
 ///
-/// A file may be named through symbolic links; ``FileAccess`` tells which owner and mode it may have. Writes are for the owner alone, and
-/// after a crash the old content or the new is there, never a part.
+/// Paths may contain symbolic links; ``FileAccess`` decides which owner and mode are acceptable. Files are written with
+/// owner-only permissions, and atomically: after a crash, a file has either its old or its new content.
 package enum PrivateFile {
-    /// Largest file read, in bytes. The keyring of a cluster with 10,000 keys is smaller.
+    /// Maximum file size to read, in bytes. Enough for the keyring of a cluster with 10,000 keys.
     static let byteCountMax = 4 << 20
 
     /// Reads a whole file.
     ///
     /// - Throws: ``KeyringError/file(_:)`` with the path and the reason.
     package static func read(_ path: String) throws(KeyringError) -> SecretBytes {
-        // Non-blocking, or a named pipe would wait for its writer.
+        // Non-blocking, since opening a named pipe would otherwise wait for a writer.
         let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard descriptor >= 0 else { throw failure("cannot open", path) }
         defer { close(descriptor) }
         var status = stat()
         guard fstat(descriptor, &status) == 0 else { throw failure("cannot inspect", path) }
         guard status.st_mode & S_IFMT == S_IFREG else { throw .file("'\(path)' is not a regular file") }
-        switch FileAccess(status).objection(for: .own) {
-        case .anotherOwner: throw .file("'\(path)' belongs to another user; make the user who runs conclave its owner")
-        case .everybody: throw .file("'\(path)' is open to every user of this machine; run: chmod 600 '\(path)'")
-        case .anotherGroup: throw .file("'\(path)' is open to a group that conclave does not run in; run: chmod 600 '\(path)'")
+        switch FileAccess(status).violation(for: .current) {
+        case .ownedByOtherUser: throw .file("'\(path)' belongs to another user; make the user who runs conclave its owner")
+        case .worldAccessible: throw .file("'\(path)' is open to every user of this machine; run: chmod 600 '\(path)'")
+        case .accessibleToOtherGroup: throw .file("'\(path)' is open to a group that conclave does not run in; run: chmod 600 '\(path)'")
         case nil: break
         }
         guard status.st_size <= byteCountMax else { throw .file("'\(path)' is too large to be a key file") }
@@ -34,25 +34,25 @@ package enum PrivateFile {
         return content
     }
 
-    /// Reads a text in ASCII, as a PEM key or a token is, in any form in which an editor may have saved it.
+    /// Reads ASCII text, such as a PEM key or a token, in any encoding that an editor may have saved it in.
     ///
     /// - Throws: As ``read(_:)``.
-    package static func readText(_ path: String) throws(KeyringError) -> SecretBytes { TextForm.ascii(try read(path)) }
+    package static func readText(_ path: String) throws(KeyringError) -> SecretBytes { TextEncoding.ascii(try read(path)) }
 
-    /// Writes a file of mode 0600, as ``DurableFile`` does.
+    /// Atomically writes a file with mode 0600, using ``DurableFile``.
     ///
-    /// - Throws: ``KeyringError/file(_:)`` with the path and the reason; the old file, if any, is as it was then.
+    /// - Throws: ``KeyringError/file(_:)`` with the path and the reason. Any existing file is then unchanged.
     package static func write(_ content: RawSpan, to path: String) throws(KeyringError) {
         do throws(FileFailure) { try DurableFile.write(content, to: path) } catch { throw .file("\(error)") }
     }
 
-    /// Whether there is something of that name, readable or not.
+    /// Whether anything exists at `path`, readable or not.
     package static func exists(_ path: String) -> Bool {
         var status = stat()
         return lstat(path, &status) == 0
     }
 
-    /// Removes a file, durably. Does nothing where there is none.
+    /// Durably removes a file. Does nothing if it does not exist.
     ///
     /// - Throws: ``KeyringError/file(_:)`` with the path and the reason.
     package static func remove(_ path: String) throws(KeyringError) {

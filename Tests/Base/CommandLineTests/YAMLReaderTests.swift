@@ -13,7 +13,7 @@ struct YAMLReaderTests {
     @Test(arguments: ["", "\n", "# a comment\n"])
     func `a file without a document is nil`(text: String) throws { #expect(try YAMLReader.read(text, path: "f") == nil) }
 
-    @Test func `scalars stay text, in the order of the file`() throws {
+    @Test func `scalars are read as strings, in file order`() throws {
         let root = try read("---\nmode: 0600\non: no\nescaped: \"a\\0\\u00fc\"\nblock: |\n  x\n...\n")
         #expect(root.pairs?.map(\.key.text) == ["mode", "on", "escaped", "block"])
         #expect(root.pairs?.map(\.value.text) == ["0600", "no", "a\0\u{FC}", "x\n"])

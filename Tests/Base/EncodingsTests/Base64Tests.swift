@@ -1,7 +1,7 @@
 import Encodings
 import Testing
 
-/// The forms that work on the caller's memory. JSONTests and AccessTests have those that return their result.
+/// Covers the in-place variants. JSONTests and AccessTests cover the variants that return a new value.
 struct Base64Tests {
     /// RFC 4648, section 10.
     static let vectors = [
@@ -15,7 +15,7 @@ struct Base64Tests {
     }
 
     @Test(arguments: vectors)
-    func `the standard's examples decode in place`(plain: String, text: String) {
+    func `the RFC 4648 vectors decode in place`(plain: String, text: String) {
         var memory = Array(text.utf8)
         let count = memory.withUnsafeMutableBytes { Base64.decodeInPlace($0) }
         #expect(count == plain.utf8.count)
@@ -24,7 +24,7 @@ struct Base64Tests {
     }
 
     @Test(arguments: vectors)
-    func `the standard's examples have no padding in a URL`(plain: String, text: String) {
+    func `the RFC 4648 vectors have no padding in base64url`(plain: String, text: String) {
         let digits = text.filter { $0 != "=" }
         #expect(Base64URL.encode(Array(plain.utf8)) == digits)
         #expect(decodedURL(digits, count: plain.utf8.count) == Array(plain.utf8))
@@ -40,5 +40,5 @@ struct Base64Tests {
     }
 
     @Test(arguments: ["Zg", "Zg=", "Z===", "====", "Zg=A", "Zm9-", "Zm 9"])
-    func `ignoring spare bits excuses nothing else`(text: String) { #expect(Base64.decodeIgnoringSpareBits(text) == nil) }
+    func `ignoring spare bits still rejects other malformed input`(text: String) { #expect(Base64.decodeIgnoringSpareBits(text) == nil) }
 }

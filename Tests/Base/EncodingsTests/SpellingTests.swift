@@ -1,7 +1,7 @@
 import Encodings
 import Testing
 
-@Suite("Typing errors")
+@Suite("Typo suggestions")
 struct SpellingTests {
     @Test(arguments: [("", "abc", 3), ("secret", "SECRET", 0), ("secrte", "secret", 1), ("scret", "secret", 1), ("kitten", "sitting", 3)])
     func distance(one: String, other: String, edits: Int) {

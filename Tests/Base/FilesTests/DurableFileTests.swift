@@ -3,10 +3,10 @@ import Testing
 
 @testable import Files
 
-@Suite("Files that a power cut leaves whole")
+@Suite("Crash-safe file writes")
 struct DurableFileTests {
-    /// What somebody would find at one moment.
-    private struct Moment: Equatable {
+    /// The contents of the draft and of the target file at one system call.
+    private struct FileState: Equatable {
         let call: String
         let draft: String?
         let file: String?
@@ -17,45 +17,45 @@ struct DurableFileTests {
 
     private func content(_ path: String) -> String? { FileManager.default.contents(atPath: path).map { String(decoding: $0, as: UTF8.self) } }
 
-    @Test("all of the content is on the disk before it gets its name, and the name is on the disk before anybody is told")
+    @Test("the content is synced before the rename, and the directory before publish returns")
     func order() throws {
         try DurableFile.makeDirectory(directory)
-        defer { try? FileManager.default.removeItem(atPath: directory) } // a leftover in the temporary folder harms nobody
+        defer { try? FileManager.default.removeItem(atPath: directory) } // a leftover temporary directory is harmless
         try DurableFile.write("old".utf8.span.bytes, to: path)
 
-        var moments: [Moment] = []
+        var states: [FileState] = []
         var draftPath = ""
-        func note(_ call: String) { moments.append(Moment(call: call, draft: content(draftPath), file: content(path))) }
-        let calls = DurableFile.Calls(
+        func observe(_ call: String) { states.append(FileState(call: call, draft: content(draftPath), file: content(path))) }
+        let calls = DurableFile.SystemCalls(
             synchronize: { descriptor in
                 let opened = "/proc/self/fd/\(descriptor)"
                 let target = try? FileManager.default.destinationOfSymbolicLink(atPath: opened)
-                note("synchronize \([opened, target].contains(draftPath) ? "the draft" : URL(filePath: target ?? "?").lastPathComponent)")
+                observe("synchronize \([opened, target].contains(draftPath) ? "the draft" : URL(filePath: target ?? "?").lastPathComponent)")
                 return fsync(descriptor)
             },
             rename: {
-                note("rename")
+                observe("rename")
                 return rename($0, $1)
             })
         let file = try DurableFile(path: path, mode: 0o600, calls: calls)
-        draftPath = file.draftPath
+        draftPath = file.temporaryPath
         for part in ["us-east", "-1\n"] { try file.write(part.utf8.span.bytes) }
-        #expect(moments.isEmpty)
+        #expect(states.isEmpty)
         try file.publish()
         #expect(
-            moments == [
-                Moment(call: "synchronize the draft", draft: "us-east-1\n", file: "old"),
-                Moment(call: "rename", draft: "us-east-1\n", file: "old"),
-                Moment(call: "synchronize \(URL(filePath: directory).lastPathComponent)", draft: "us-east-1\n", file: "us-east-1\n"),
+            states == [
+                FileState(call: "synchronize the draft", draft: "us-east-1\n", file: "old"),
+                FileState(call: "rename", draft: "us-east-1\n", file: "old"),
+                FileState(call: "synchronize \(URL(filePath: directory).lastPathComponent)", draft: "us-east-1\n", file: "us-east-1\n"),
             ])
     }
 
-    @Test("a disk that cannot synchronise leaves the old file, and no draft")
+    @Test("a failed sync keeps the old file and removes the draft")
     func failure() throws {
         try DurableFile.makeDirectory(directory)
         defer { try? FileManager.default.removeItem(atPath: directory) } // as above
         try DurableFile.write("old".utf8.span.bytes, to: path)
-        var calls = DurableFile.Calls()
+        var calls = DurableFile.SystemCalls()
         calls.synchronize = { _ in
             errno = EIO
             return -1
@@ -67,12 +67,12 @@ struct DurableFileTests {
         #expect(try FileManager.default.contentsOfDirectory(atPath: directory) == ["region"])
     }
 
-    @Test("a new file goes to the disk under the name of a draft, and has no name when that did not reach the disk")
+    @Test("a new file is synced under a draft name, and removed if the directory sync fails")
     func newFileOnFailure() throws {
         try DurableFile.makeDirectory(directory)
         defer { try? FileManager.default.removeItem(atPath: directory) } // as above
         var names: [[String]] = []
-        var calls = DurableFile.Calls()
+        var calls = DurableFile.SystemCalls()
         calls.synchronize = { [directory] descriptor in
             names.append((try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? [])
             guard names.count == 2 else { return fsync(descriptor) }
@@ -86,7 +86,7 @@ struct DurableFileTests {
         #expect(try FileManager.default.contentsOfDirectory(atPath: directory) == [])
     }
 
-    @Test("two who write one file do not spoil it: the last to end wins")
+    @Test("concurrent writers do not corrupt a file, and the last to publish wins")
     func twoWriters() throws {
         try DurableFile.makeDirectory(directory)
         defer { try? FileManager.default.removeItem(atPath: directory) } // as above
@@ -100,8 +100,8 @@ struct DurableFileTests {
         #expect(try FileManager.default.contentsOfDirectory(atPath: directory) == ["region"])
     }
 
-    @Test("the draft of a crash goes with the next write of its file, and a draft that may still grow stays")
-    func remainder() throws {
+    @Test("a write removes stale drafts of its file and keeps recent ones")
+    func staleDrafts() throws {
         try DurableFile.makeDirectory(directory)
         defer { try? FileManager.default.removeItem(atPath: directory) } // as above
         let (old, new) = (".partial-00000000000009af", ".partial-0000000000000002")
@@ -119,16 +119,16 @@ struct DurableFileTests {
     }
 
     @Test(
-        "only a draft of the same file is taken for one: no other file, and nothing where the path names no file",
+        "only drafts of the same file are recognized, and none if the path has no file name",
         arguments: [
             ("region.partial", "/data/region", true), ("region.partial-00000000000009af", "region", true), ("region.partial", "/data/other", false),
             ("region", "/data/region", false), ("bin", "/", false), ("bin", "//", false), ("bin", "", false), (".partial", "/", false),
         ])
     func drafts(name: String, path: String, isDraft: Bool) {
-        #expect(DurableFile.isDraft(name, ofFileAt: path) == isDraft)
+        #expect(DurableFile.isTemporaryFile(name, ofFileAt: path) == isDraft)
     }
 
-    @Test("of two who make a new file at once, one does; nothing is left of a draft whose process ends")
+    @Test("only one of two concurrent creators succeeds, and unpublished drafts leave no file")
     func newFiles() throws {
         try DurableFile.makeDirectory(directory)
         defer { try? FileManager.default.removeItem(atPath: directory) } // as above

@@ -5,9 +5,9 @@ import Testing
 @testable import HTTPServer
 @testable import HTTPSupport
 
-/// A server's channel in memory, into which accepted connections are written.
+/// Uses an in-memory server channel; writing a channel into it simulates an accepted connection.
 @Suite struct AcceptGateTests {
-    @Test func `nothing is accepted while refused connections are not closed yet`() throws {
+    @Test func `accepting pauses while refused connections are still open`() throws {
         let loop = EmbeddedEventLoop()
         let server = EmbeddedChannel(loop: loop)
         let transport = FakeTransport()
@@ -27,11 +27,11 @@ import Testing
         #expect(transport.readCount == readCount + 1, "the read that was held back")
     }
 
-    @Test func `nobody is accepted until fewer are open than may be`() throws {
+    @Test func `accepting resumes only when open connections drop below the limit`() throws {
         let loop = EmbeddedEventLoop()
         let transport = FakeTransport()
         let server = EmbeddedChannel(handlers: [transport, AcceptGate(connectionsMax: 1)], loop: loop)
-        // The last read brought three too many.
+        // The last read accepted three connections over the limit.
         let accepted = (0..<1 + AcceptGate.refusedMax + 3).map { _ in EmbeddedChannel(loop: loop) }
         for channel in accepted { try server.writeInbound(channel) }
         server.read()

@@ -14,9 +14,9 @@ struct ClientPresenceTests {
     }
 
     private let answers = PromisedAnswers()
-    private let told = Counter()
+    private let notifications = Counter()
 
-    /// A connection whose request for `/a` waits for its answer.
+    /// Opens a connection with an unanswered request for `/a`.
     private func waitingRequest() throws -> (TestConnection, ClientPresence) {
         let responder = answers.responder
         let connection = try TestConnection(responder)
@@ -25,56 +25,56 @@ struct ClientPresenceTests {
         return (connection, try #require(client))
     }
 
-    @Test func `a watch is told once when the connection closes`() throws {
+    @Test func `a watcher is notified once when the connection closes`() throws {
         let (connection, client) = try waitingRequest()
         defer { answers.answer("/a") }
-        _ = client.whenGone(told.add)
-        #expect(!client.isGone && told.value == 0)
+        _ = client.onDisconnect(notifications.add)
+        #expect(!client.isGone && notifications.value == 0)
         connection.channel.close(promise: nil)
         connection.channel.embeddedEventLoop.run()
-        #expect(client.isGone && told.value == 1)
+        #expect(client.isGone && notifications.value == 1)
     }
 
-    @Test func `a client that ends its direction has gone, and still gets its answer`() throws {
+    @Test func `a half-closed client counts as gone, and still gets its answer`() throws {
         let (connection, client) = try waitingRequest()
-        _ = client.whenGone(told.add)
+        _ = client.onDisconnect(notifications.add)
         connection.event(ChannelEvent.inputClosed)
-        #expect(client.isGone && told.value == 1)
+        #expect(client.isGone && notifications.value == 1)
         answers.answer("/a")
         connection.channel.embeddedEventLoop.run()
         #expect(connection.bodies == ["/a"])
         connection.channel.close(promise: nil)
         connection.channel.embeddedEventLoop.run()
-        #expect(!connection.isOpen && told.value == 1)
+        #expect(!connection.isOpen && notifications.value == 1)
     }
 
-    @Test func `a cancelled watch is not told, and the others are`() throws {
+    @Test func `a cancelled watcher is not notified, and the others are`() throws {
         let (connection, client) = try waitingRequest()
         defer { answers.answer("/a") }
         let cancelled = Counter()
-        let watch = client.whenGone(cancelled.add)
-        _ = client.whenGone(told.add)
+        let watch = client.onDisconnect(cancelled.add)
+        _ = client.onDisconnect(notifications.add)
         watch.cancel()
         connection.channel.close(promise: nil)
         connection.channel.embeddedEventLoop.run()
-        #expect(cancelled.value == 0 && told.value == 1)
+        #expect(cancelled.value == 0 && notifications.value == 1)
     }
 
-    @Test func `a watch that comes too late is told at once`() {
+    @Test func `a watcher added after the client left is notified immediately`() {
         let client = ClientPresence()
-        client.leave()
-        _ = client.whenGone(told.add)
-        #expect(told.value == 1)
-        client.leave()
-        #expect(told.value == 1)
+        client.markDisconnected()
+        _ = client.onDisconnect(notifications.add)
+        #expect(notifications.value == 1)
+        client.markDisconnected()
+        #expect(notifications.value == 1)
     }
 }
 
 extension ClientPresence {
-    /// Whether a new watch is told at once.
+    /// Whether a new watcher is notified immediately.
     fileprivate var isGone: Bool {
-        let isTold = Atomic(false)
-        whenGone { isTold.store(true, ordering: .relaxed) }.cancel()
-        return isTold.load(ordering: .relaxed)
+        let isNotified = Atomic(false)
+        onDisconnect { isNotified.store(true, ordering: .relaxed) }.cancel()
+        return isNotified.load(ordering: .relaxed)
     }
 }

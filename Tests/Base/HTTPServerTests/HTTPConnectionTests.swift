@@ -55,7 +55,7 @@ import Testing
             .now(
                 HTTPResponse(
                     status: request.path == "/good" ? 200 : 400, body: ByteBuffer(string: request.path),
-                    isFromStranger: !["/good", "/0"].contains(request.path)))
+                    isUnauthenticated: !["/good", "/0"].contains(request.path)))
         }
         let connection = try TestConnection(responder)
         let configuration = HTTPConnectionConfiguration()
@@ -78,7 +78,7 @@ import Testing
     }
 
     @Test func `who speaks XML is throttled in XML`() throws {
-        let connection = try TestConnection(FakeResponder { _, _ in .now(HTTPResponse(status: 403, contentType: "text/xml", isFromStranger: true)) })
+        let connection = try TestConnection(FakeResponder { _, _ in .now(HTTPResponse(status: 403, contentType: "text/xml", isUnauthenticated: true)) })
         let free = HTTPConnectionConfiguration().strangersInARowMax
         try connection.receive((0...free).map { get("/\($0)") }.joined())
         let answer = try #require(connection.bodies.last)

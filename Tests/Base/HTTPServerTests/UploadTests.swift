@@ -18,7 +18,7 @@ struct UploadTests {
         return upload
     }
 
-    @Test func `a body without memory is still hashed`() {
+    @Test func `a body dropped for lack of memory is still hashed`() {
         let budget = InputBudget(byteCountMax: 1_000_000)
         do {
             let (first, second) = (upload(budget), upload(budget))
@@ -32,7 +32,7 @@ struct UploadTests {
     }
 
     @Test(arguments: [false, true])
-    func `a signed body evicts one that is still arriving, and none that is complete`(isComplete: Bool) {
+    func `a signed body evicts an incomplete body, but not a complete one`(isComplete: Bool) {
         let budget = InputBudget(byteCountMax: 1_000_000)
         let other = upload(budget)
         if isComplete { _ = other.finish() }

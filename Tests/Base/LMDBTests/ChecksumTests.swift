@@ -26,7 +26,7 @@ struct ChecksumTests {
         }
     }
 
-    /// Flips a bit in every copy of these bytes, as a disk might.
+    /// Flips one bit in every occurrence of `bytes` in the data file, to simulate disk corruption.
     private func flip(_ bytes: [UInt8], in environment: Environment, at place: Int = 0) throws {
         let file = try FileHandle(forUpdating: URL(fileURLWithPath: environment.path + "/data.mdb"))
         let content = [UInt8](try file.readToEnd() ?? Data())
@@ -36,7 +36,7 @@ struct ChecksumTests {
         }
     }
 
-    @Test("no history of writes and aborts is taken for damage", arguments: sampled(1...12))
+    @Test("random writes and aborts are never reported as damage", arguments: sampled(1...12))
     func noFalseAlarm(seed: UInt64) throws {
         try withEnvironment(mapSize: 256 << 20, { $0.durability = .noMetaSync }) { environment in
             let tables = try environment.openChecksummedTables(Self.requests)
@@ -52,7 +52,7 @@ struct ChecksumTests {
         }
     }
 
-    @Test("a row with a flipped key is neither missing nor another row")
+    @Test("a bit flip in a key is reported as corruption, not as a missing or different row")
     func flippedKey() throws {
         try withEnvironment { environment in
             let table = try environment.openChecksummedTables(Self.requests)[0]
@@ -82,7 +82,7 @@ struct ChecksumTests {
         }
     }
 
-    @Test("what a program without checksums has written is no damage, and gets the same checksum as if written with them")
+    @Test("rows written without checksums are not damage, and rebuild to the same checksum")
     func otherWriter() throws {
         let expected = try withEnvironment { environment in
             let tables = try environment.openChecksummedTables(Self.requests)
@@ -111,7 +111,7 @@ struct ChecksumTests {
         }
     }
 
-    @Test("a compaction loses no write that happens meanwhile")
+    @Test("compaction keeps concurrent writes")
     func compaction() throws {
         try withEnvironment(mapSize: 256 << 20, { $0.durability = .noMetaSync }) { environment in
             let tables = try environment.openChecksummedTables(Self.requests)
@@ -138,7 +138,7 @@ struct ChecksumTests {
         }
     }
 
-    @Test("a compaction gives way to a long reader, and does not copy damage")
+    @Test("compaction yields to a long-running reader, and does not copy damage")
     func refusedCompaction() throws {
         try withEnvironment { environment in
             let table = try environment.openChecksummedTables(Self.requests)[1]

@@ -41,7 +41,7 @@ struct ConnectionTimersTests {
         #expect(fired == ["one of the pair", "later"])
     }
 
-    @Test func `the loop keeps nothing once the last timer is cancelled`() {
+    @Test func `the event loop releases the timers once the last one is cancelled`() {
         let loop = EmbeddedEventLoop()
         weak var kept: ConnectionTimers?
         do {

@@ -1,7 +1,7 @@
 import Telemetry
 import Testing
 
-@Test("one line a second of each kind, and the next one says how many were left out")
+@Test("allows one line per second of each kind, and reports how many were suppressed")
 func rateLimiter() {
     var lines = RateLimiter()
     let (start, second): (UInt64, UInt64) = (1_000_000_000, 1_000_000_000)

@@ -2,20 +2,20 @@ import Testing
 
 @testable import Threads
 
-@Suite("What each thread has for itself", .timeLimit(.minutes(5)))
+@Suite("Per-thread values and the shared cache", .timeLimit(.minutes(5)))
 struct SharedCacheTests {
     private func onAnotherThread(_ body: @escaping @Sendable () -> Void) { WorkerThread("test", body).join() }
 
     @Test func `no change is lost when there are more threads than values`() {
         let counts = PerThread(0)
-        let threads = (0..<100).map { _ in WorkerThread("test") { for _ in 0..<100 { counts.withOwn { $0 += 1 } } } }
+        let threads = (0..<100).map { _ in WorkerThread("test") { for _ in 0..<100 { counts.withLocal { $0 += 1 } } } }
         for thread in threads { thread.join() }
         var total = 0
         counts.forEach { total += $0 }
         #expect(total == 10_000)
     }
 
-    @Test func `a thread finds what another has put in place of a value that is no longer valid`() {
+    @Test func `a thread sees another thread's replacement for a stale value`() {
         let cache = SharedCache<String, Int>(countMax: 8)
         cache.insert(1, for: "a")
         onAnotherThread { cache.insert(2, for: "a") }
@@ -23,7 +23,7 @@ struct SharedCacheTests {
         #expect(cache.value(for: "a") { $0 >= 3 } == nil)
     }
 
-    @Test func `what one thread removes no thread keeps`() {
+    @Test func `a value removed by one thread is gone for all threads`() {
         let cache = SharedCache<String, Int>(countMax: 3)
         for (value, key) in ["a", "b", "c"].enumerated() { cache.insert(value, for: key) }
         onAnotherThread {
@@ -35,7 +35,7 @@ struct SharedCacheTests {
         #expect(cache.value(for: "c") == nil && cache.values == [9])
     }
 
-    @Test func `threads share the memory of a key`() {
+    @Test func `threads share one instance of a key`() {
         final class Key: Hashable, Sendable {
             static func == (a: Key, b: Key) -> Bool { true }
             func hash(into hasher: inout Hasher) {}
@@ -44,16 +44,16 @@ struct SharedCacheTests {
         cache.insert(1, for: first)
         onAnotherThread { _ = cache.value(for: Key()) }
         var held: Set<ObjectIdentifier> = []
-        cache.used.forEach { held.formUnion($0.keys.map { ObjectIdentifier($0) }) }
+        cache.threadCaches.forEach { held.formUnion($0.keys.map { ObjectIdentifier($0) }) }
         #expect(held == [ObjectIdentifier(first)])
     }
 
-    @Test func `a value is made once for all threads`() {
+    @Test func `a value is created once for all threads`() {
         let (cache, made) = (SharedCache<String, Int>(countMax: 8), PerThread(0))
         let threads = (1...8).map { number in
             WorkerThread("test") {
                 let value = cache.value(for: "a", orMake: { number })
-                if value == number { made.withOwn { $0 += 1 } }
+                if value == number { made.withLocal { $0 += 1 } }
             }
         }
         for thread in threads { thread.join() }

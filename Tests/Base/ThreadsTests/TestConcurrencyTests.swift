@@ -3,7 +3,7 @@ import Glibc
 import Synchronization
 import Testing
 
-/// Fails with a toolchain that ignores `CTestConcurrency`, and so explains the time-outs of other tests.
+/// Fails if the toolchain ignores `CTestConcurrency`, which would explain timeouts in other tests.
 struct TestConcurrencyTests {
     private static let running = Atomic(0)
 

@@ -4,9 +4,9 @@ import Testing
 @testable import State
 @testable import StateSupport
 
-@Suite("The switch of the audit trail")
+@Suite("Turning the audit trail on and off")
 struct AuditSwitchTests {
-    @Test("the bytes of the command and of the row")
+    @Test("the command and the row have a stable encoding")
     func formats() {
         var (command, row) = ([UInt8](), [UInt8]())
         SwitchAudit(isOn: true, by: nil).write(to: &command)
@@ -27,24 +27,24 @@ struct AuditSwitchTests {
         #expect(rows[0] == rows[1] && rows[2].index > rows[1].index)
     }
 
-    @Test("calls go on record until a majority has confirmed that the trail is off")
+    @Test("calls are audited until a majority confirms that auditing is off")
     func lease() {
-        let recording = Recording(isFixed: false)
-        #expect(recording.coversCalls && !recording.isOn)
+        let recording = RecordingState(isForcedOn: false)
+        #expect(recording.isRecordingCalls && !recording.isOn)
         recording.beginLease()
-        #expect(recording.coversCalls)
+        #expect(recording.isRecordingCalls)
         recording.switchOff(confirmedAfter: .now)
-        #expect(!recording.coversCalls && !recording.isOn)
+        #expect(!recording.isRecordingCalls && !recording.isOn)
         recording.switchOn()
         recording.beginLease()
-        #expect(recording.coversCalls && recording.isOn)
+        #expect(recording.isRecordingCalls && recording.isOn)
     }
 
-    @Test("a check does not take back damage that was met while it ran")
+    @Test("a clean check does not clear damage found while it was running")
     func damage() {
         let damage = KnownDamage()
         damage.beginCheck()
-        damage.note()
+        damage.report()
         damage.endCheck(foundDamage: false)
         #expect(damage.isKnown)
         damage.beginCheck()

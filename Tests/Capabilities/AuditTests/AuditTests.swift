@@ -18,7 +18,7 @@ import Testing
 @testable import State
 @testable import StateSupport
 
-@Suite("The audit trail, and what the state keeps of it")
+@Suite("The audit trail and its replicated state")
 struct AuditTests {
     private let key = [UInt8]([7]).withUnsafeBytes { HMACKey($0.bytes) }
     private let record = AuditRecord(AuditFields().with(.ok), at: 1, request: AuditID(high: 2, low: 3))
@@ -30,16 +30,16 @@ struct AuditTests {
         #expect(bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() == hex.filter { $0 != " " })
     }
 
-    @Test("the bytes of a frame, an origin and an anchor")
+    @Test("frames, origins and anchors have a stable encoding")
     func formats() throws {
         let encoded = "0000001c 0000000000000001 0000000000000002 0000000000000003 28 02 6f6b"
         var frame: [UInt8] = []
-        var waiting = WaitingRecords()
+        var waiting = QueuedRecords()
         waiting.append(record)
-        waiting.withEach { _ = Frame.write($0[0], after: .empty, key, to: &frame) }
+        waiting.withEach { _ = RecordFrame.write($0[0], after: .empty, key, to: &frame) }
         expect(frame, encoded + "cbf913bd23a5d94e31f18538631f1fec 0a")
 
-        let command = AnchorTrail(of: node, from: head(1), to: head(2), loss: 7...8, paid: [AuditDebt.Key(node: node, index: 9)])
+        let command = AnchorTrail(of: node, from: head(1), to: head(2), loss: 7...8, cleared: [PendingAuditRecords.Key(node: node, index: 9)])
         func numbers(_ digits: String) -> String { digits.map { "000000000000000\($0)" }.joined() }
         var written: [UInt8] = []
         command.write(to: &written)
@@ -54,8 +54,8 @@ struct AuditTests {
         #expect(mutation.encode() == plain.encode())
     }
 
-    @Test("an act is owed until an anchor covers it, and an anchor goes back only with a loss")
-    func debts() throws {
+    @Test("a system event stays pending until anchored, and an anchor moves back only with a loss")
+    func pendingRecords() throws {
         let state = try StoreFixture()
         _ = try state.create("old")
         _ = try state.apply(.deleteSecret(.of("old"), .afterWindow(days: 7)))
@@ -63,20 +63,20 @@ struct AuditTests {
             account: StoreFixture.account, at: Timestamp(millisecondsSince1970: .max), keyTerm: 1, command: .purgeDeletedSecret(.of("old")))
         purge.origin = Origin(node: node, recordCount: 0, call: nil)
         for _ in 0..<2 { _ = try state.apply(purge) }
-        let debts = try state.store.auditDebts(of: node, limit: 9)
-        #expect(debts.flatMap(\.acts).map { $0.fields[.action] } == ["EndSecretVersionDelete"])
+        let pending = try state.store.pendingAuditRecords(of: node, limit: 9)
+        #expect(pending.flatMap(\.systemEvents).map { $0.fields[.action] } == ["EndSecretVersionDelete"])
 
-        func anchors(_ former: ChainHead, _ count: UInt64, loss: ClosedRange<UInt64>? = nil) throws -> Bool {
-            try state.apply(.anchorTrail(AnchorTrail(of: node, from: former, to: head(count), loss: loss, paid: debts.map(\.key)))) == .done
+        func acceptsAnchor(_ former: ChainHead, _ count: UInt64, loss: ClosedRange<UInt64>? = nil) throws -> Bool {
+            try state.apply(.anchorTrail(AnchorTrail(of: node, from: former, to: head(count), loss: loss, cleared: pending.map(\.key)))) == .done
         }
-        let done = try [anchors(.empty, 5), anchors(.empty, 6), anchors(head(5), 4), anchors(head(5), 4, loss: 3...5), anchors(head(4), 9)]
+        let done = try [acceptsAnchor(.empty, 5), acceptsAnchor(.empty, 6), acceptsAnchor(head(5), 4), acceptsAnchor(head(5), 4, loss: 3...5), acceptsAnchor(head(4), 9)]
         #expect(done == [true, false, false, true, true])
         #expect(try state.store.auditAnchor(of: node).losses == [3...5])
-        #expect(try state.store.auditDebts(of: node, limit: 9).isEmpty)
+        #expect(try state.store.pendingAuditRecords(of: node, limit: 9).isEmpty)
     }
 
-    @Test("a call is found by its request, with whether its outcome is known, and only while a file has it")
-    func finding() throws {
+    @Test("finds a call by request ID while its file exists, and says whether its outcome is known")
+    func findByRequestID() throws {
         let (path, loop) = (NSTemporaryDirectory() + "/audit-\(AuditID.random())", MultiThreadedEventLoopGroup.singleton.next())
         let trail = try Trail(path: path, key: key, failureMode: .refuse, logger: Logger(label: "test")) { 0 }
         defer { try? FileManager.default.removeItem(atPath: path) }
@@ -84,14 +84,14 @@ struct AuditTests {
         for call in calls { #expect(try trail.append(call, on: loop).wait()) }
         trail.close()
 
-        let asked = Set(calls.map(\.request) + [.random()])
-        #expect(try trail.find(asked, after: 0) == [calls[0].request: true, calls[1].request: false, calls[2].request: true])
-        #expect(try trail.find(asked, after: 2) == [calls[2].request: true])
+        let requests = Set(calls.map(\.request) + [.random()])
+        #expect(try trail.find(requests, after: 0) == [calls[0].request: true, calls[1].request: false, calls[2].request: true])
+        #expect(try trail.find(requests, after: 2) == [calls[2].request: true])
         try FileManager.default.removeItem(atPath: path)
-        #expect(try trail.find(asked, after: 0).isEmpty)
+        #expect(try trail.find(requests, after: 0).isEmpty)
     }
 
-    @Test("a field of any length is read as it was added", arguments: [0, 1, 127, 128, 20_000])
+    @Test("a field of any length round-trips", arguments: [0, 1, 127, 128, 20_000])
     func fields(byteCount: Int) {
         let text = String(repeating: "x", count: byteCount)
         var fields = AuditFields()
@@ -100,7 +100,7 @@ struct AuditTests {
         #expect(fields[.detail] == text && fields[.action] == "next")
     }
 
-    @Test("a stream gives all, or what stands before its damage, and no more than there is room for", arguments: [Packing.zlib, .zstd])
+    @Test("unpacking returns everything up to the first damage or the size limit", arguments: [Packing.zlib, .zstd])
     func streams(packing: Packing) throws {
         let plain = Array((0..<100_000).map { "record \($0 * 7_919 % 100_003)" }.joined().utf8)
         let stream = try #require(plain.withUnsafeBytes { packing.pack($0) })
@@ -114,7 +114,7 @@ struct AuditTests {
         }
     }
 
-    @Test("a full file is closed, and deleted when it is old and nobody needs it", arguments: [Packing.zlib, .zstd])
+    @Test("a full file is compressed, and deleted once it is old and no longer needed", arguments: [Packing.zlib, .zstd])
     func files(packing: Packing) throws {
         let now = Atomic<Int64>(0)
         let (path, loop) = (NSTemporaryDirectory() + "/audit-\(AuditID.random())", MultiThreadedEventLoopGroup.singleton.next())

@@ -4,30 +4,30 @@ import Testing
 
 @testable import AuditRecords
 
-@Suite("Whether a call that owes a record may still write it")
+@Suite("Whether a call with a pending record may still write it")
 struct CallProgressTests {
-    /// Of a process that began at 1,000,000 with 10 records.
+    /// Returns a call's progress in a process that started at time 1,000,000 with 10 records.
     private func progress(at time: Int64, age: Int64, after count: UInt64 = 11, by caller: String = "Root", hasMissed: Bool = false) -> CallProgress {
         var fields = AuditFields(.write, "X")
         fields.add(.callerType, caller)
         return CallProgress(of: AuditRecord(fields, at: time), after: count, opening: (10, 1_000_000), hasMissed: hasMissed, now: time + age)
     }
 
-    @Test("a client's call is left to its receipt, then looked for, then given up")
+    @Test("a client's call first awaits its receipt, is then searched for, and finally times out")
     func ages() {
-        #expect([499, 500, 19_999, 20_000].map { progress(at: 1_000_001, age: $0) } == [.young, .slow, .slow, .over])
+        #expect([499, 500, 19_999, 20_000].map { progress(at: 1_000_001, age: $0) } == [.recent, .slow, .slow, .finished])
     }
 
-    @Test("an operator's is looked for at once, and has ten minutes unless a record was missed")
+    @Test("an operator's call is searched for at once, and has ten minutes unless a record was missed")
     func operators() {
-        #expect([0, 599_999, 600_000].map { progress(at: 1_000_001, age: $0, by: "Operator") } == [.slow, .slow, .over])
-        #expect(progress(at: 1_000_001, age: 20_000, by: "Operator", hasMissed: true) == .over)
+        #expect([0, 599_999, 600_000].map { progress(at: 1_000_001, age: $0, by: "Operator") } == [.slow, .slow, .finished])
+        #expect(progress(at: 1_000_001, age: 20_000, by: "Operator", hasMissed: true) == .finished)
     }
 
-    @Test("one of an earlier process is over; a clock that was set back does not make it one, nor a trail that was never written")
+    @Test("only a call from an earlier process is over, even if the clock went back or no record was written")
     func processes() {
-        #expect(progress(at: 999_999, age: 2, after: 10) == .over)
-        #expect(progress(at: 900_000, age: 2, after: 11) == .young)
-        #expect(progress(at: 1_000_000, age: 2, after: 10) == .young)
+        #expect(progress(at: 999_999, age: 2, after: 10) == .finished)
+        #expect(progress(at: 900_000, age: 2, after: 11) == .recent)
+        #expect(progress(at: 1_000_000, age: 2, after: 10) == .recent)
     }
 }

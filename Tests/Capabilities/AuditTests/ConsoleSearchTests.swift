@@ -13,7 +13,7 @@ struct ConsoleSearchTests {
         return fields
     }
 
-    @Test("look-ups", arguments: ["secretsmanager:DescribeSecret", "conclave:ListMissingRights", "iam:GetUser", "kms:GetKeyPolicy"])
+    @Test("recognizes successful console lookups", arguments: ["secretsmanager:DescribeSecret", "conclave:ListMissingRights", "iam:GetUser", "kms:GetKeyPolicy"])
     func lookups(_ name: String) {
         #expect(call(name).with(.ok).isConsoleLookup)
         #expect(!call(name, agent: "Boto3/1.40").with(.ok).isConsoleLookup)
@@ -27,7 +27,7 @@ struct ConsoleSearchTests {
     }
 
     @Test(
-        "calls that return a value or credentials",
+        "calls that return a value or credentials are not lookups",
         arguments: [
             "secretsmanager:GetSecretValue", "secretsmanager:BatchGetSecretValue", "ssm:GetParameter", "ssm:GetParameterHistory",
             "ssm:GetParametersByPath", "kms:Decrypt", "lambda:ListFunctions", "sts:GetSessionToken", "sts:GetConsoleSession",
@@ -42,7 +42,7 @@ struct ConsoleSearchTests {
         #expect(counts.intervals == [.init(number: 0, matches: 2), .init(number: 1, matches: 1, denied: 1), .init(number: 3, matches: 1)])
     }
 
-    @Test("no start from a page token overflows", arguments: [Int64.min, .min + 1, .max])
+    @Test("an extreme start time from a page token does not overflow", arguments: [Int64.min, .min + 1, .max])
     func farStart(_ start: Int64) {
         var counts = MatchCounts(from: start, seconds: 1)
         counts.add(call("iam:GetUser").with(.ok), at: 1_800_000_000_000)

@@ -6,45 +6,45 @@ import Testing
 
 @testable import Crypto
 
-@Suite("a file of the trail that is damaged")
+@Suite("Damaged audit trail files")
 struct DamagedTrailTests {
     private let key = HMACKey([UInt8](repeating: 7, count: 32).span.bytes)
 
-    /// A file with records 1 to `count`, and where each of them begins.
+    /// Returns a file with records 1 to `count`, and the offset of each record.
     private func file(count: Int, detailByteCount: Int) -> (bytes: [UInt8], starts: [Int]) {
-        var (bytes, head, starts) = (FileContent.beginning(after: .empty), ChainHead.empty, [Int]())
+        var (bytes, head, starts) = (FileContent.header(after: .empty), ChainHead.empty, [Int]())
         for number in 1...count {
             var record: [UInt8] = []
             let fields = AuditFields(.read, "X", ["text": String(repeating: "x", count: detailByteCount)])
             AuditRecord(fields, at: Int64(number), request: AuditID(high: 1, low: UInt64(number))).write(to: &record)
             starts.append(bytes.count)
-            head = record.withUnsafeBytes { Frame.write($0.part(from: 4), after: head, key, to: &bytes) }
+            head = record.withUnsafeBytes { RecordFrame.write($0.part(from: 4), after: head, key, to: &bytes) }
         }
         return (bytes + [UInt8](repeating: 0, count: 600), starts)
     }
 
     private func goodRecords(in bytes: [UInt8], last: UInt64) -> [UInt64] {
         FileContent(file: TrailFile(first: 1, last: last), bytes: bytes).withReadableFrames(key) { frames, _ in
-            frames.filter { $0.isGenuine(key) }.map(\.head.count)
+            frames.filter { $0.isAuthentic(key) }.map(\.head.count)
         }
     }
 
     private func end(of bytes: [UInt8], anchored: UInt64) -> (head: ChainHead, damaged: UInt64?) {
-        FileContent(file: TrailFile(first: 1, last: .max), bytes: bytes).end(anchored: anchored, key)
+        FileContent(file: TrailFile(first: 1, last: .max), bytes: bytes).recoverHead(anchored: anchored, key)
     }
 
-    @Test("any one byte costs one record, before a restart and after it", arguments: [1, 3])
+    @Test("one corrupt byte loses only one record, before and after a restart", arguments: [1, 3])
     func oneByte(number: Int) {
         let (bytes, starts) = file(count: 5, detailByteCount: 10)
-        for place in starts[number - 1]..<starts[number] {
+        for offset in starts[number - 1]..<starts[number] {
             var damaged = bytes
-            damaged[place] ^= 0x41
-            #expect(goodRecords(in: damaged, last: 5) == (1...5).filter { $0 != number }.map(UInt64.init), "byte \(place)")
-            #expect(end(of: damaged, anchored: 0) == (end(of: bytes, anchored: 0).head, UInt64(number)), "byte \(place)")
+            damaged[offset] ^= 0x41
+            #expect(goodRecords(in: damaged, last: 5) == (1...5).filter { $0 != number }.map(UInt64.init), "byte \(offset)")
+            #expect(end(of: damaged, anchored: 0) == (end(of: bytes, anchored: 0).head, UInt64(number)), "byte \(offset)")
         }
     }
 
-    @Test("an empty sector ends the chain as a torn write, unless the cluster knows that its records were on disk")
+    @Test("a zeroed sector counts as a torn write, unless its records were anchored")
     func emptySector() {
         var (bytes, starts) = file(count: 30, detailByteCount: 100)
         bytes.replaceSubrange(1_024..<1_536, with: [UInt8](repeating: 0, count: 512))

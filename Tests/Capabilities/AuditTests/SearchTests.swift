@@ -6,21 +6,21 @@ import Testing
 @testable import AuditTrail
 @testable import Operator
 
-@Suite("Searches as people type them")
+@Suite("Parsing audit searches")
 struct SearchTests {
     private func query(secret: String? = nil, action: String? = nil) throws -> AuditQuery {
-        try SearchAuditRecords(principal: nil, secret: secret, action: action, outcome: nil, requestId: nil).query(knowing: ["GetSecretValue"])
+        try SearchAuditRecords(principal: nil, secret: secret, action: action, outcome: nil, requestId: nil).query(knownActions: ["GetSecretValue"])
     }
 
     @Test(
-        "patterns",
+        "wildcard patterns",
         arguments: [
             ("prod/*", "prod/a/b", true), ("prod/*", "prod/", true), ("prod/*", "prod", false), ("*/db", "a/db/db", true), ("a?c", "abc", true),
             ("a?c", "ac", false), ("*a*b", "xaxbxb", true), ("*a*b", "xaxbx", false), ("PROD*", "prod", false), ("**", "", true), ("", "a", false),
         ])
     func patterns(_ pattern: String, _ text: String, _ matches: Bool) { #expect(TextPattern(pattern).matches(text) == matches) }
 
-    @Test("a pattern excludes no file, and a known action does")
+    @Test("a known action can rule out files, and a pattern cannot")
     func summaries() throws {
         func members(_ query: AuditQuery) throws -> (clauses: Int, hasPatterns: Bool) {
             let json = try #require(try JSONSerialization.jsonObject(with: try JSONEncoder().encode(query)) as? [String: Any])
@@ -40,7 +40,7 @@ struct SearchTests {
         #expect(try SearchAuditRecords.time("Yesterday", now: 3 * day) == 2 * day)
     }
 
-    @Test("short names")
+    @Test("short principal and action names are parsed")
     func names() {
         #expect(PrincipalName("Role/path/app") == .role("app"))
         #expect(PrincipalName("app/job") == .session(role: "app", name: "job"))

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Crypto
 
-@Suite("a copy of a chain")
+@Suite("Copies of an audit chain")
 final class TrailCopyTests {
     private let key = HMACKey([UInt8](repeating: 7, count: 32).span.bytes)
     private let folder = FileManager.default.temporaryDirectory.path + "/conclave-copies-" + UUID().uuidString
@@ -17,9 +17,9 @@ final class TrailCopyTests {
     deinit { try? FileManager.default.removeItem(atPath: folder) }
 
     private var original: TrailDirectory { TrailDirectory(path: folder + "/original", key: key) }
-    private func holder() -> TrailCopies { TrailCopies(path: folder + "/copies") { [key] _ in key } }
+    private func openCopies() -> TrailCopies { TrailCopies(path: folder + "/copies") { [key] _ in key } }
 
-    /// Adds a file to the original.
+    /// Adds a file with `count` records to the original trail.
     private func write(_ count: Int, after head: ChainHead, byteCount: Int = 10) throws -> ChainReader {
         var writer = ChainWriter(original, after: head)
         for _ in 0..<count {
@@ -30,7 +30,9 @@ final class TrailCopyTests {
         return ChainReader(directory: original, first: 1, head: writer.head)
     }
 
-    /// - Returns: The batches.
+    /// Brings `copy` up to date with `source`.
+    ///
+    /// - Returns: The batches that were transferred.
     @discardableResult
     private func fetch(_ copy: TrailCopy, from source: ChainReader) throws -> [CopyBatch] {
         var batches: [CopyBatch] = []
@@ -51,20 +53,20 @@ final class TrailCopyTests {
         return check.findings.map(\.record)
     }
 
-    @Test("it has the bytes of the original, in batches of bounded size")
+    @Test("a copy has the original's bytes, fetched in batches of bounded size")
     func sameBytes() throws {
-        let (source, copy) = (try write(8, after: .empty, byteCount: 200_000), try holder().open(chain, anchored: 0))
+        let (source, copy) = (try write(8, after: .empty, byteCount: 200_000), try openCopies().open(chain, anchored: 0))
         let batches = try fetch(copy, from: source)
         #expect(batches.count == 3 && batches.allSatisfy { $0.bytes.count <= CopyBatch.byteCountMax })
         let file = TrailFile(first: 1, last: 8)
         #expect(try original.content(of: file).bytes.starts(with: try copy.directory.content(of: file).bytes))
         #expect(copy.reader.head == source.head)
-        #expect(try holder().open(chain, anchored: 0).reader.head == source.head)
+        #expect(try openCopies().open(chain, anchored: 0).reader.head == source.head)
     }
 
-    @Test("a compressed file is taken as it is, also in place of its beginning")
+    @Test("a compressed file is copied as is, and replaces a partial copy")
     func packedFile() throws {
-        let (first, copy) = (try write(5, after: .empty), try holder().open(chain, anchored: 0))
+        let (first, copy) = (try write(5, after: .empty), try openCopies().open(chain, anchored: 0))
         try fetch(copy, from: ChainReader(directory: original, first: 1, head: try #require(try first.head(at: 3))))
         let source = try write(2, after: first.head)
         try original.pack(TrailFile(first: 1, last: 5), with: .zstd, at: 77)
@@ -73,20 +75,20 @@ final class TrailCopyTests {
         #expect(try numbers(in: copy) == Array(1...7) && findings(in: copy, anchor: first.head) == [])
     }
 
-    @Test("a batch that was changed, or that came before, is refused")
+    @Test("an altered or repeated batch is refused")
     func refusal() throws {
-        let (source, copy) = (try write(3, after: .empty), try holder().open(chain, anchored: 0))
+        let (source, copy) = (try write(3, after: .empty), try openCopies().open(chain, anchored: 0))
         let batch = try source.batch(after: copy.position)
         var changed = batch
         changed.bytes[changed.bytes.count - 20] ^= 1
-        #expect(throws: TrailCopy.Refusal.notGenuine) { try copy.store(changed) }
+        #expect(throws: TrailCopy.Refusal.notAuthentic) { try copy.store(changed) }
         try copy.store(batch)
-        #expect(throws: TrailCopy.Refusal.notGenuine) { try copy.store(batch) }
+        #expect(throws: TrailCopy.Refusal.notAuthentic) { try copy.store(batch) }
     }
 
-    @Test("records that the source has replaced stay as a branch, and contradict its anchor")
+    @Test("records that the source replaced are kept as a branch, and contradict its anchor")
     func branch() throws {
-        let (old, copies) = (try write(6, after: .empty), holder())
+        let (old, copies) = (try write(6, after: .empty), openCopies())
         let (copy, common) = (try copies.open(chain, anchored: 0), try #require(try old.head(at: 4)))
         try fetch(copy, from: old)
         let source = try write(3, after: common)
@@ -98,12 +100,12 @@ final class TrailCopyTests {
         try fetch(copy, from: source)
         #expect(try numbers(in: branch) == [5, 6] && branch.reader.head == old.head && findings(in: branch) == [])
         #expect(try numbers(in: copy) == Array(1...7) && findings(in: copy, anchor: source.head) == [])
-        #expect(Set(try holder().stored()) == [chain, branch.chain])
+        #expect(Set(try openCopies().storedChains()) == [chain, branch.chain])
     }
 
-    @Test("a copy that was deleted for its age is not fetched again, and a missing file is found")
+    @Test("a pruned copy is not fetched again, and a missing file is detected")
     func retention() throws {
-        let (source, copies) = (try write(2, after: try write(2, after: try write(2, after: .empty).head).head), holder())
+        let (source, copies) = (try write(2, after: try write(2, after: try write(2, after: .empty).head).head), openCopies())
         let copy = try copies.open(chain, anchored: 0)
         try fetch(copy, from: source)
         _ = try copies.pack(at: 100) { _ in true }
@@ -114,7 +116,7 @@ final class TrailCopyTests {
         try FileManager.default.moveItem(atPath: copy.directory.path(3, "packed"), toPath: folder + "/away")
         #expect(try findings(in: copy) == [3])
         _ = try copies.prune(toByteCount: .max, oldest: 101) { _, _, _ in }
-        let reopened = try holder().open(chain, anchored: 0)
+        let reopened = try openCopies().open(chain, anchored: 0)
         #expect(try reopened.holding(on: 2).isEmpty && fetch(reopened, from: source).isEmpty)
     }
 }

@@ -7,16 +7,16 @@ import Testing
 @testable import State
 
 struct BackupFindingsTests {
-    /// A schedule of six hours, and what came of it: by the hour at which it was.
-    private func findings(_ news: KeyValuePairs<Double, BackupCommand>, at hour: Double) -> [String] {
+    /// Returns the findings at `hour` for a six-hour schedule, after applying `events`, which are keyed by hour.
+    private func findings(_ events: KeyValuePairs<Double, BackupCommand>, at hour: Double) -> [String] {
         func time(_ hour: Double) -> Timestamp { Timestamp(millisecondsSince1970: 1_700_000_000_000 + Int64(hour * 3_600_000)) }
         var record = BackupRecord()
         record.change(by: .schedule(BackupSchedule(intervalSeconds: 21_600, keptCount: 2)), at: time(0))
-        for (hour, command) in news { record.change(by: command, at: time(hour)) }
+        for (hour, command) in events { record.change(by: command, at: time(hour)) }
         return record.findings(at: time(hour), hasDirectory: true).map { "\($0.code) \($0.severity)" }
     }
 
-    @Test func `the advice begins with the directory where this node or the leader lacks one`() {
+    @Test func `the advice starts with the directory setting if this node or the leader has none`() {
         let now = Timestamp(millisecondsSince1970: 1_700_000_000_000)
         var record = BackupRecord()
         func advice(hasDirectory: Bool) -> String { record.findings(at: now, hasDirectory: hasDirectory).map(\.advice).joined() }
@@ -38,7 +38,7 @@ struct BackupFindingsTests {
         #expect(findings([0: .failed(.save, "why"), 1: .schedule(nil)], at: 2) == ["backup-unscheduled advice"])
     }
 
-    @Test func `snapshots are unproved after a failed proof, without a first one, and after a day and a half`() {
+    @Test func `snapshots count as unproved after a failed proof, without a first proof, or after 36 hours`() {
         #expect(findings([0: .done(.save), 0: .failed(.proof, "why")], at: 0) == ["backup-unproved warning"])
         #expect(findings([0: .done(.save)], at: 1.9).isEmpty && findings([0: .done(.save)], at: 2.1) == ["backup-unproved warning"])
         #expect(findings([0: .done(.proof), 35: .done(.save)], at: 35.9).isEmpty)

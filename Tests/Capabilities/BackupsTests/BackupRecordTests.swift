@@ -8,11 +8,11 @@ import struct Raft.NodeID
 @testable import State
 @testable import StateSupport
 
-@Suite("What the nodes know of their backups")
+@Suite("The replicated backup record")
 struct BackupRecordTests {
     private func seal(_ node: UInt64, _ key: UInt8) -> BackupCommand { .seal(NodeID(node), RootSeal(kind: "file", wrappedKey: [key])) }
 
-    @Test("a failure stays until the same work is done, or somebody gives a schedule again")
+    @Test("a failure is kept until that work succeeds or the schedule is set again")
     func failures() {
         var record = BackupRecord()
         let (monday, tuesday) = (StoreFixture.start, StoreFixture.start.adding(milliseconds: StoreFixture.dayMilliseconds))
@@ -25,7 +25,7 @@ struct BackupRecordTests {
         #expect(record.saves.failure == nil && record.saves.doneAt == monday && record.scheduledAt == monday)
     }
 
-    @Test("a schedule that begins anew has saved nothing yet")
+    @Test("re-enabling the schedule resets the last save")
     func beginning() {
         var record = BackupRecord()
         let schedule = BackupSchedule(intervalSeconds: 60, keptCount: 2)
@@ -37,7 +37,7 @@ struct BackupRecordTests {
         #expect(record.saves.doneAt == nil && record.scheduledAt == later)
     }
 
-    @Test("a cluster that is restored leaves the schedule to the one that saved it")
+    @Test("a restored cluster does not inherit the schedule")
     func restored() throws {
         let fixture = try StoreFixture()
         _ = try fixture.createCluster()
@@ -46,7 +46,7 @@ struct BackupRecordTests {
         #expect(try fixture.store.backups() == BackupRecord())
     }
 
-    @Test("the seals of the nodes that belong to the cluster are known, each as it was told last")
+    @Test("the latest seal of each current member is kept")
     func seals() throws {
         let fixture = try StoreFixture()
         _ = try fixture.createCluster()

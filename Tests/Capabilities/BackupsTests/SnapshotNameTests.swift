@@ -9,7 +9,7 @@ struct SnapshotNameTests {
 
     private func name(_ day: Int) -> String { "conclave-0123abcd-697e0a00-2026010\(day)T000000Z.snapshot" }
 
-    @Test func aNameTellsClusterScheduleAndTime() {
+    @Test func nameEncodesClusterScheduleAndTime() {
         #expect(names.text(at: Timestamp(millisecondsSince1970: 1_769_903_999_123)) == "conclave-0123abcd-697e0a00-20260131T235959Z.snapshot")
     }
 
@@ -18,16 +18,16 @@ struct SnapshotNameTests {
         #expect(names.obsolete(of: [name(1)], keeping: 2, upTo: name(1)).isEmpty)
     }
 
-    @Test func whatACrashLeftGoesWithItsTime() {
+    @Test func onlyOlderDraftsAreObsolete() {
         let drafts = [1, 3].map { name($0) + ".partial-0123456789abcdef" }
         #expect(names.obsolete(of: [name(2)] + drafts, keeping: 1, upTo: name(2)) == [drafts[0]])
     }
 
-    @Test func aNameFromTheFutureTakesNobodysPlace() {
+    @Test func futureSnapshotDoesNotDisplaceOthers() {
         #expect(names.obsolete(of: [name(1), name(2), name(9)], keeping: 2, upTo: name(2)).isEmpty)
     }
 
-    @Test func aCopyThatRanBesideItsOriginalIsNoSuccessor() {
+    @Test func cloneThatOverlappedItsOriginalIsNotASuccessor() {
         func snapshot(scheduledOn first: Int64, savedOn day: Int64, cluster: String = "0123abcd") -> String {
             func time(_ day: Int64) -> Timestamp { Timestamp(millisecondsSince1970: (20_000 + day) * 86_400_000) }
             return SnapshotName(cluster: cluster, scheduledAt: time(first)).text(at: time(day))
@@ -36,7 +36,7 @@ struct SnapshotNameTests {
         #expect(SnapshotName.isSuccessor(restored, of: [restored, snapshot(scheduledOn: 1, savedOn: 4)]))
         #expect(!SnapshotName.isSuccessor(restored, of: [restored, snapshot(scheduledOn: 1, savedOn: 6)]))
         #expect(!SnapshotName.isSuccessor(restored, of: [restored, snapshot(scheduledOn: 1, savedOn: 4, cluster: "ffffffff")]))
-        // The copy has ended, and the original goes on.
+        // The clone has stopped, and the original cluster continues.
         #expect(SnapshotName.isSuccessor(snapshot(scheduledOn: 1, savedOn: 8), of: [restored, snapshot(scheduledOn: 1, savedOn: 8)]))
     }
 
@@ -46,7 +46,7 @@ struct SnapshotNameTests {
         "conclave-0123abcd-697e0a00-20260101T000000Z.snapshot.bak",
         "conclave-0123abcd-697e0a00-20260101T000000Z", "conclave-0123abcd-697e0a00-20260101T000000Z.snapshot.partial-monday", "",
     ])
-    func whatIsSomebodyElsesStays(name: String) {
+    func unrelatedFilesAreKept(name: String) {
         #expect(names.obsolete(of: [name, self.name(5)], keeping: 1, upTo: self.name(5)).isEmpty)
     }
 }

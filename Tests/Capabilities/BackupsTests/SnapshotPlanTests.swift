@@ -7,12 +7,12 @@ import Testing
 struct SnapshotPlanTests {
     private static let start = Timestamp(millisecondsSince1970: 1_700_000_000_000)
 
-    /// An hourly schedule, and what came of it: by the hour at which it was.
-    private func next(_ news: KeyValuePairs<Double, BackupCommand>, at hour: Double, leadingSince: Double = 0) -> BackupWork? {
+    /// Returns the work due at `hour` for an hourly schedule, after applying `events`, which are keyed by hour.
+    private func next(_ events: KeyValuePairs<Double, BackupCommand>, at hour: Double, leadingSince: Double = 0) -> BackupWork? {
         func time(_ hour: Double) -> Timestamp { Timestamp(millisecondsSince1970: Self.start.millisecondsSince1970 + Int64(hour * 3_600_000)) }
         var record = BackupRecord()
         record.change(by: .schedule(BackupSchedule(intervalSeconds: 3_600, keptCount: 2)), at: Self.start)
-        for (hour, command) in news { record.change(by: command, at: time(hour)) }
+        for (hour, command) in events { record.change(by: command, at: time(hour)) }
         return SnapshotPlan.next(record, at: time(hour), leadingSince: time(leadingSince))
     }
 
@@ -29,20 +29,20 @@ struct SnapshotPlanTests {
         #expect(next([23: .done(.save), 0: .done(.proof)], at: 24) == .proof, "though the next one is due")
     }
 
-    @Test func whatFailedIsTriedAgainAfterAWhile() {
+    @Test func failedSaveIsRetriedAfterADelay() {
         #expect(next([0: .failed(.save, "full")], at: 0.05) == nil)
         #expect(next([0: .failed(.save, "full")], at: 0.1) == .save)
-        // A snapshot that is not whole stays so.
+        // A failed proof is not retried, since a damaged snapshot stays damaged.
         #expect(next([0: .done(.save), 0.1: .failed(.proof, "altered")], at: 0.9) == nil)
         #expect(next([0: .done(.save), 0: .failed(.save, "full")], at: 0) == .proof)
     }
 
-    @Test func aNewLeaderTriesAtOnceWhatFailedBefore() {
+    @Test func newLeaderRetriesEarlierFailureImmediately() {
         #expect(next([0: .failed(.save, "no directory")], at: 0.02, leadingSince: 0.01) == .save)
         #expect(next([0.02: .failed(.save, "no directory")], at: 0.03, leadingSince: 0.01) == nil)
     }
 
-    @Test func aTimeThatLiesFarAheadHoldsNothingUp() {
+    @Test func futureTimestampDoesNotDelaySaves() {
         #expect(next([500: .done(.save), 0: .done(.proof)], at: 0) == .save)
     }
 

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Explain
 
-@Suite("Ready-made grants")
+@Suite("Predefined grants")
 struct GrantTests {
     @Test(
         "two patterns overlap if some text matches both",
@@ -15,17 +15,17 @@ struct GrantTests {
         #expect(Glob(other).overlaps(Glob(one)) == expected)
     }
 
-    @Test("a policy's name stays the same across releases, or revoke would not find it")
+    @Test("a policy's name is stable across releases, so that revoke finds it")
     func policyName() throws {
         let grant = SecretGrant(access: .read, pattern: try SecretPattern("prod/payments/*"), partition: "aws", account: "123456789012")
         #expect(grant.policyName == "conclave-read-prod-payments-5a8974e55b27b929")
     }
 
-    @Test("a secret's policy names a role by its ARN, by a session, or as everybody")
+    @Test("a secret's policy matches a role by ARN, by session or by wildcard")
     func principals() {
         let names = ["*", "arn:aws:iam::1:role/p/r", "arn:aws:sts::1:assumed-role/r/s", "arn:aws:sts::2:assumed-role/r/s", "arn:aws:iam::1:root"]
         let found = names.map { name in
-            ReadingStatement.all(in: #"{"Statement":{"Effect":"Allow","Action":"*","Principal":{"AWS":"\#(name)"}}}"#).first?.names(names[1])
+            ReadAccessStatement.all(in: #"{"Statement":{"Effect":"Allow","Action":"*","Principal":{"AWS":"\#(name)"}}}"#).first?.names(names[1])
         }
         #expect(found == [true, true, true, false, false])
     }

@@ -5,7 +5,7 @@ import Testing
 
 @testable import IAM
 
-/// What policies learn of the requests of IAM.
+/// Tests the condition keys that IAM requests expose to policies.
 struct IAMConditionTests {
     private static let arn = "arn:aws:iam::123456789012:policy/limit"
 
@@ -16,22 +16,22 @@ struct IAMConditionTests {
             (CreateRole.self, "RoleName=a&Tags.member.1.Key=Team&Tags.member.1.Value=x", "aws:RequestTag/team", ["x"]),
             (CreatePolicy.self, "PolicyName=a&Tags.member.1.Key=Team&Tags.member.1.Value=x", "aws:TagKeys", ["Team"]),
             (CreateGroup.self, "GroupName=a", "aws:TagKeys", nil),
-            (TagThing<RoleSubject>.self, "RoleName=a&Tags.member.1.Key=Team&Tags.member.1.Value=x", "aws:RequestTag/other", nil),
-            (UntagThing<RoleSubject>.self, "RoleName=a&TagKeys.member.1=Team&TagKeys.member.2=Stage", "aws:TagKeys", ["Team", "Stage"]),
+            (TagEntity<RoleSubject>.self, "RoleName=a&Tags.member.1.Key=Team&Tags.member.1.Value=x", "aws:RequestTag/other", nil),
+            (UntagEntity<RoleSubject>.self, "RoleName=a&TagKeys.member.1=Team&TagKeys.member.2=Stage", "aws:TagKeys", ["Team", "Stage"]),
             (AttachPolicy<UserSubject>.self, "UserName=a&PolicyArn=\(arn)", "iam:PolicyARN", [arn]),
             (DetachPolicy<GroupSubject>.self, "GroupName=a&PolicyArn=\(arn)", "iam:PolicyARN", [arn]),
             (PutPermissionsBoundary<RoleSubject>.self, "RoleName=a&PermissionsBoundary=\(arn)", "iam:PermissionsBoundary", [arn]),
         ] as [(any Operation.Type, String, String, [String]?)])
-    func `policies can ask about tags and managed policies`(
+    func `conditions can test tags and managed policies`(
         _ operation: any Operation.Type, _ form: String, _ key: String, _ texts: [String]?
     ) throws {
         #expect(try value(of: ConditionKey(key), operation, form) == texts)
     }
 
-    private func value<Asked: Operation>(of key: ConditionKey, _ operation: Asked.Type, _ form: String) throws -> [String]? {
+    private func value<Request: Operation>(of key: ConditionKey, _ operation: Request.Type, _ form: String) throws -> [String]? {
         let body = QueryForm.members(of: form.utf8.span.bytes)
         var members = Members(try #require(body))
-        return switch Asked.condition(key, of: Asked.Input(reading: &members)) {
+        return switch Request.condition(key, of: Request.Input(reading: &members)) {
         case .text(let text): [text]
         case .texts(let texts): texts
         default: nil

@@ -6,14 +6,14 @@ import Testing
 @testable import APISupport
 @testable import IAM
 
-/// IAM as clients meet it: forms in, XML out.
+/// Tests IAM as clients see it: form requests and XML responses.
 @Suite("IAM", .timeLimit(.minutes(5)))
 struct IAMTests {
     private static let account = TestService.account
     private static let start = "2026-01-02T03:04:05Z"
     static let allow = #"{"Version": "2012-10-17","Statement": [{"Effect":"Allow","Action":"s3:*","Resource":"*","Sid":""}]}"#
 
-    @Test func `a new user is answered as by AWS`() async throws {
+    @Test func `the CreateUser response matches AWS`() async throws {
         let service = try TestService()
         let answer = try await service.iam("CreateUser", ["UserName": "bob", "Tags.member.1.Key": "a b", "Tags.member.1.Value": "x+y"])
         #expect(answer.contentType == "text/xml")
@@ -29,14 +29,14 @@ struct IAMTests {
         #expect(!list.body.contains("Tags") && list.element("IsTruncated") == "false")
     }
 
-    @Test func `operations without an output shape answer with their id only`() async throws {
+    @Test func `operations without an output shape return only the request ID`() async throws {
         let service = try TestService()
         try await service.iam("CreateRole", ["RoleName": "app", "AssumeRolePolicyDocument": Document.trustInEC2])
         #expect(try await service.iam("UpdateRole", ["RoleName": "app"]).body.contains("<UpdateRoleResult></UpdateRoleResult>"))
         #expect(try await service.iam("DeleteRole", ["RoleName": "app"]).body.contains("08/\"><ResponseMetadata><RequestId>"))
     }
 
-    @Test func `documents come back byte for byte, encoded once`() async throws {
+    @Test func `policy documents round-trip byte for byte, URL-encoded once`() async throws {
         let service = try TestService()
         try await service.iam("CreateRole", ["RoleName": "app", "AssumeRolePolicyDocument": Document.trustInEC2])
         try await service.iam("PutRolePolicy", ["RoleName": "APP", "PolicyName": "in+line", "PolicyDocument": Self.allow])
@@ -48,7 +48,7 @@ struct IAMTests {
             try await service.iam("GetRole", ["RoleName": "app"]).element("AssumeRolePolicyDocument")?.removingPercentEncoding == Document.trustInEC2)
     }
 
-    @Test func `a secret is told once, and its key is known from then on`() async throws {
+    @Test func `a secret access key is returned only at creation`() async throws {
         let service = try TestService()
         try await service.iam("CreateUser", ["UserName": "bob"])
         let key = try await service.iam("CreateAccessKey", ["UserName": "bob"])
@@ -60,7 +60,7 @@ struct IAMTests {
         #expect(try await service.iam("GetAccessKeyLastUsed", ["AccessKeyId": id]).element("ServiceName") == "N/A")
     }
 
-    @Test func `lists go from page to page`() async throws {
+    @Test func `lists are paginated`() async throws {
         let service = try TestService()
         for name in ["a", "b", "c"] { try await service.iam("CreateGroup", ["GroupName": name]) }
         let first = try await service.iam("ListGroups", ["MaxItems": "2"])
@@ -69,7 +69,7 @@ struct IAMTests {
         #expect(second.element("GroupName") == "c" && second.element("Marker") == nil)
     }
 
-    @Test func `empty lists are there`() async throws {
+    @Test func `empty lists are included in responses`() async throws {
         let service = try TestService()
         try await service.iam("CreateUser", ["UserName": "bob", "Tags": ""])
         for (operation, list) in [
@@ -83,7 +83,7 @@ struct IAMTests {
         }
     }
 
-    @Test func `AWS's names and statuses of refusals`() async throws {
+    @Test func `error codes, statuses and messages match AWS`() async throws {
         let service = try TestService()
         try await service.iam("CreateUser", ["UserName": "bob"])
         for (operation, members, status, code, message) in [
@@ -104,8 +104,8 @@ struct IAMTests {
         }
     }
 
-    /// Those of iam-api.md section 2.
-    @Test func `what clients need is there, each once`() {
+    /// The expected operations are those of iam-api.md section 2.
+    @Test func `each operation that clients need is registered once`() {
         let needed = """
             CreateUser GetUser UpdateUser DeleteUser ListUsers TagUser UntagUser ListUserTags
             CreateAccessKey ListAccessKeys UpdateAccessKey DeleteAccessKey GetAccessKeyLastUsed
@@ -131,15 +131,15 @@ struct IAMTests {
     }
 }
 
-/// What is wrong with an input, in AWS's words (iam-api.md 3.4).
+/// Validation errors use AWS's wording (iam-api.md 3.4).
 @Suite("IAM's validation", .timeLimit(.minutes(5)))
 struct IAMValidationTests {
-    private static let one = "1 validation error detected: "
+    private static let singleErrorPrefix = "1 validation error detected: "
 
     @Test(arguments: [
         (
             "CreateUser", ["UserName": String(repeating: "x", count: 65)],
-            one + "Value at 'userName' failed to satisfy constraint: Member must have length less than or equal to 64"
+            singleErrorPrefix + "Value at 'userName' failed to satisfy constraint: Member must have length less than or equal to 64"
         ),
         (
             "GetUser", ["UserName": "a/b"],
@@ -161,28 +161,28 @@ struct IAMValidationTests {
         ),
         (
             "GetInstanceProfile", ["InstanceProfileName": "a/b"],
-            one + #"Value at 'instanceProfileName' failed to satisfy constraint: Member must satisfy regular expression pattern: [\w+=,.@-]+"#
+            singleErrorPrefix + #"Value at 'instanceProfileName' failed to satisfy constraint: Member must satisfy regular expression pattern: [\w+=,.@-]+"#
         ),
-        ("GetRolePolicy", ["RoleName": "a"], one + "Value at 'policyName' failed to satisfy constraint: Member must not be null"),
+        ("GetRolePolicy", ["RoleName": "a"], singleErrorPrefix + "Value at 'policyName' failed to satisfy constraint: Member must not be null"),
         (
             "UpdateRole", ["RoleName": "a", "MaxSessionDuration": "60"],
-            one + "Value at 'maxSessionDuration' failed to satisfy constraint: Member must have value greater than or equal to 3600"
+            singleErrorPrefix + "Value at 'maxSessionDuration' failed to satisfy constraint: Member must have value greater than or equal to 3600"
         ),
         (
             "TagRole", ["RoleName": "a", "Tags.member.1.Key": "a!", "Tags.member.1.Value": ""],
-            one
+            singleErrorPrefix
                 + #"Value at 'tags.1.member.key' failed to satisfy constraint: Member must satisfy regular expression pattern: [\p{L}\p{Z}\p{N}_.:/=+\-@]+"#
         ),
         (
             "UntagRole", ["RoleName": "a", "TagKeys.member.1": "a!"],
-            one
+            singleErrorPrefix
                 + "Value at 'tagKeys' failed to satisfy constraint: Member must satisfy constraint: [Member must have length less than or equal to 128, "
                 + "Member must have length greater than or equal to 1, "
                 + #"Member must satisfy regular expression pattern: [\p{L}\p{Z}\p{N}_.:/=+\-@]+, Member must not be null]"#
         ),
         (
             "GetPolicyVersion", ["PolicyArn": "arn:aws:iam::123456789012:policy/p", "VersionId": "1"],
-            one
+            singleErrorPrefix
                 + #"Value at 'versionId' failed to satisfy constraint: Member must satisfy regular expression pattern: v[1-9][0-9]*(\.[A-Za-z0-9-]*)?"#
         ),
         (
@@ -194,23 +194,23 @@ struct IAMValidationTests {
                 + "Value at 'url' failed to satisfy constraint: Member must have length less than or equal to 255"
         ),
     ])
-    func `faults of the input`(_ operation: String, _ members: [String: String], _ message: String) async throws {
+    func `invalid input gets AWS's validation message`(_ operation: String, _ members: [String: String], _ message: String) async throws {
         let answer = try await TestService().iam(operation, members, status: 400)
         #expect(answer.element("Code") == "ValidationError")
         #expect(answer.element("Message") == message)
     }
 
-    @Test func `too many tags are a fault of the input`() async throws {
+    @Test func `too many tags cause a validation error`() async throws {
         var members = ["UserName": "a"]
         for number in 1...51 { (members["Tags.member.\(number).Key"], members["Tags.member.\(number).Value"]) = ("\(number)", "") }
         let answer = try await TestService().iam("CreateUser", members, status: 400)
         #expect(
-            answer.element("Message") == Self.one + "Value at 'tags' failed to satisfy constraint: Member must have length less than or equal to 50")
+            answer.element("Message") == Self.singleErrorPrefix + "Value at 'tags' failed to satisfy constraint: Member must have length less than or equal to 50")
     }
 }
 
 extension TestService {
-    /// A call of IAM that must end with that status.
+    /// Calls an IAM operation, and throws unless the response has `status`.
     @discardableResult
     fileprivate func iam(_ operation: String, _ members: [String: String] = [:], status: Int = 200) async throws -> TestAnswer {
         let answer = try await query(Self.form(operation, members.merging(["Version": "2010-05-08"]) { $1 }), service: "iam")

@@ -3,7 +3,7 @@ import Testing
 
 @testable import API
 
-/// Forms with lists and structures in them (iam-api.md 3.1).
+/// Tests forms that contain lists and structures (iam-api.md 3.1).
 struct QueryParameterTests {
     private func members(_ form: String) -> JSONValue? { QueryForm.members(of: form.utf8.span.bytes) }
 
@@ -23,11 +23,11 @@ struct QueryParameterTests {
     @Test(arguments: [
         "a.b.c", "member", "a.member", "a.member.x=1", "a.member.1=x&a.member.1.b=y", "a=1&a.b=2", "...=1", "a.member.99999999999999999999=1",
     ])
-    func `odd names do no harm`(_ form: String) {
+    func `malformed parameter names do not break parsing`(_ form: String) {
         #expect(members(form) != nil)
     }
 
-    @Test func `depth has an end`() {
+    @Test func `extreme nesting does not crash the parser`() {
         #expect(members(String(repeating: "a.", count: 100_000) + "=1") != nil)
     }
 

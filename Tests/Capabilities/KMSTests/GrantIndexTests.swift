@@ -6,7 +6,7 @@ import Testing
 @testable import State
 
 struct GrantIndexTests {
-    @Test func `a caller is offered the grants to its id, its session and its account, and no others`() throws {
+    @Test func `a caller matches only grants to its ID, its session or its account`() throws {
         let account = try #require(AccountID("123456789012"))
         let session = "arn:aws:sts::123456789012:assumed-role/app/one"
         let grantees = [

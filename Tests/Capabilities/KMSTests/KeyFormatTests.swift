@@ -12,7 +12,7 @@ import Testing
 @testable import State
 @testable import conclave
 
-@Suite("The bytes of KMS keys")
+@Suite("Encodings of KMS keys")
 struct KeyFormatTests {
     private let id = KeyID(account: .nobody, number: 0xAB)
     private let time = Timestamp(millisecondsSince1970: 9)
@@ -22,22 +22,22 @@ struct KeyFormatTests {
 
     private func hex(_ bytes: [UInt8]) -> String { bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() }
 
-    private func check(_ command: Command, _ spelled: String) throws {
+    private func check(_ command: Command, _ expectedHex: String) throws {
         let mutation = Mutation(account: .nobody, at: time, keyTerm: 1, command: command)
-        let (bytes, expected) = (mutation.encode(), spelled.filter { !$0.isWhitespace })
+        let (bytes, expected) = (mutation.encode(), expectedHex.filter { !$0.isWhitespace })
         #expect(String(hex(bytes).suffix(expected.count)) == expected)
         let decoded = try Mutation(decoding: bytes.span.bytes, schema: Conclave.schema)
         #expect(decoded == mutation)
     }
 
-    @Test func `changes of keys, with the rows that they write`() throws {
+    @Test func `key changes and their rows have a stable encoding`() throws {
         let context = EncryptionContext([.init(key: TagKey("k"), value: "v")])
         var key = KeyRecord(id: id, createdAt: time, policy: "p")
         (key.state, key.description, key.tags) = (.pendingDeletion(time), "d", context.pairs)
         (key.schedule, key.rotations) = (KeyRecord.Schedule(days: 365, since: time), [KeyRecord.Rotation(at: time, isOnDemand: true)])
         let scope = KeyGrant.Scope(operations: ["o"], constraint: KeyGrant.Constraint(context, isExact: true))
         var grant = KeyGrant(key: id, issuer: .nobody, createdAt: time, grantee: "g", scope: scope)
-        (grant.id, grant.name, grant.retirer) = ("i", "n", "r")
+        (grant.id, grant.name, grant.retiringPrincipal) = ("i", "n", "r")
         let changes: [KeyChange] = [
             .key(key), .material(key.newest, wrapped: [0xEE]), .alias(KeyAlias(name: "a", key: id, createdAt: time, changedAt: time)),
             .removeAlias("a"), .grant(grant), .removeGrant(id, id: "i"), .destroy(id),
@@ -54,14 +54,14 @@ struct KeyFormatTests {
             06 \(idHex) 0169
             07 \(idHex)
             """)
-        #expect(hex(KeyRow.alias.of(AccountID.nobody, "a")) == "02\(accountHex)61")
+        #expect(hex(KeyRowKind.alias.rowKey(AccountID.nobody, "a")) == "02\(accountHex)61")
     }
 
-    @Test func `a secret that gets a key`() throws {
+    @Test func `changing a secret's key has a stable encoding`() throws {
         let secret = SecretReference(name: try #require(SecretName("s")), suffix: try #require(ARNSuffix("AAAAAA")))
-        let move = ChangeSecretKey.Move(version: VersionID("v"), keyReference: "r", wrappedDataKey: [0xEE])
+        let move = ChangeSecretKey.RewrappedKey(version: VersionID("v"), keyReference: "r", wrappedDataKey: [0xEE])
         try check(
-            .changeSecretKey(ChangeSecretKey(.init(secret: secret, kmsKeyID: "k"), moves: [move], changedAt: time)),
+            .changeSecretKey(ChangeSecretKey(.init(secret: secret, kmsKeyID: "k"), rewrappedKeys: [move], changedAt: time)),
             "19 0173 06414141414141 00 01 016b 00 00 01 0176 0172 01ee 01 \(timeHex)")
         let record = SecretRecord(
             number: 1, account: .nobody, name: secret.name, suffix: secret.suffix, createdAt: time, changedAt: time, kmsKeyID: "k", hasOwnKey: true,
@@ -71,7 +71,7 @@ struct KeyFormatTests {
         #expect(hex(row).hasPrefix("030000000000000001\(accountHex)017306414141414141\(timeHex)\(timeHex)000002016b"))
     }
 
-    @Test func `a ciphertext, opened without the keyring`() throws {
+    @Test func `a ciphertext can be decrypted from its format without the keyring`() throws {
         let (keyring, secret) = (Keyring.forTesting(clusterID: "c"), SecretBytes.random(count: 32))
         let reference = KeyGeneration(key: id, number: 2).reference
         #expect(reference == "kms/000000000000/00000000-0000-0000-0000-0000000000ab/2")

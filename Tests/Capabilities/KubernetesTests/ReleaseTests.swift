@@ -7,7 +7,7 @@ internal import Testing
 private func decode<Value: Decodable>(_ type: Value.Type, _ json: String) throws -> Value { try JSONDecoder().decode(type, from: Data(json.utf8)) }
 
 struct ChartPlanTests {
-    @Test func onlyTheHostsOfItsPodsHaveNumbers() throws {
+    @Test func onlyTheReleasesPodHostsHaveOrdinals() throws {
         let plan = try ChartPlan(#"{"server":"https://api","credentials":"/run","namespace":"n","name":"vault-2","steps":[]}"#)
         #expect(plan.ordinal(ofHost: "vault-2-4.vault-2-nodes") == 4)
         for host in ["vault-2-4.example.org", "vault-2-04.vault-2-nodes", "vault-2--1.vault-2-nodes", "vault-4.vault-nodes"] {
@@ -19,7 +19,7 @@ struct ChartPlanTests {
         try ChartPlan(#"{"server":"s","credentials":"c","namespace":"n","name":"v","steps":[],"region":"\#(region)","account":"\#(account)"}"#)
     }
 
-    @Test func aRegionOrAccountThatTheClusterLacksIsReported() throws {
+    @Test func mismatchedRegionOrAccountIsReported() throws {
         let given = try plan(region: "eu-west-1", account: "000000000042")
         try given.check(region: "eu-west-1")
         try given.check(accounts: ["000000000007", "000000000042"])
@@ -34,11 +34,11 @@ struct ChartPlanTests {
 }
 
 struct ReleaseRecordTests {
-    @Test func publishingTheAuthorityEndsTheFoundingInOneChange() throws {
+    @Test func publishingTheCAEndsFoundingInOnePatch() throws {
         let annotations = #"{"conclave/empty-0":"true","conclave/founding":"allowed","conclave/step-pods":"ab","other":"x"}"#
         let record = try decode(ReleaseRecord.self, #"{"metadata":{"resourceVersion":"7","annotations":\#(annotations)}}"#)
-        #expect(record.allowsFounding && record.isEmpty(0) && !record.isEmpty(1))
-        #expect(record.forgettingSteps().metadata.annotations == ["conclave/step-pods": nil])
+        #expect(record.allowsClusterCreation && record.hasReportedEmptyVolume(0) && !record.hasReportedEmptyVolume(1))
+        #expect(record.clearingSteps().metadata.annotations == ["conclave/step-pods": nil])
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         let patch = String(decoding: try encoder.encode(try #require(record.publishing("PEM"))), as: UTF8.self)
@@ -48,19 +48,19 @@ struct ReleaseRecordTests {
 
     @Test func aKnownClusterForbidsFounding() throws {
         let json = #"{"metadata":{"resourceVersion":"7","annotations":{"conclave/founding":"allowed"}},"data":{"ca.pem":"PEM"}}"#
-        #expect(try !decode(ReleaseRecord.self, json).allowsFounding)
+        #expect(try !decode(ReleaseRecord.self, json).allowsClusterCreation)
     }
 
-    @Test func theAuthorityIsWrittenOnlyWhenItDiffers() throws {
+    @Test func theCAIsWrittenOnlyWhenItDiffers() throws {
         let record = try decode(ReleaseRecord.self, #"{"metadata":{"resourceVersion":"7"},"data":{"ca.pem":"PEM"}}"#)
         #expect(record.publishing("PEM") == nil)
         #expect(record.publishing("NEW")?.authority == "NEW")
     }
 }
 
-struct ShrinkingTests {
-    private func members(_ count: Int, down: Set<Int> = []) -> [Shrinking.Member] {
-        (0..<count).map { Shrinking.Member(id: UInt64($0 + 1), ordinal: $0, isServing: !down.contains($0)) }
+struct ScaleDownTests {
+    private func members(_ count: Int, down: Set<Int> = []) -> [ScaleDown.Member] {
+        (0..<count).map { ScaleDown.Member(id: UInt64($0 + 1), ordinal: $0, isServing: !down.contains($0)) }
     }
 
     @Test(arguments: [(3, "3", 3), (1, "3", nil), (5, "3", nil), (0, "0", nil)] as [(Int, String, Int?)])
@@ -69,20 +69,20 @@ struct ShrinkingTests {
         #expect(try decode(StatefulSet.self, json).nodeCount == count)
     }
 
-    @Test func silentNodesGoFirstAndTheLeaderLast() throws {
-        #expect(try Shrinking.next(of: members(5, down: [4]), nodeCount: 3, leader: 1) == 5)
-        #expect(try Shrinking.next(of: members(5), nodeCount: 3, leader: 4) == 5)
-        #expect(try Shrinking.next(of: members(4), nodeCount: 3, leader: 4) == 4)
-        #expect(try Shrinking.next(of: members(3), nodeCount: 3, leader: 1) == nil)
+    @Test func removesDownNodesFirstAndTheLeaderLast() throws {
+        #expect(try ScaleDown.nextToRemove(of: members(5, down: [4]), nodeCount: 3, leader: 1) == 5)
+        #expect(try ScaleDown.nextToRemove(of: members(5), nodeCount: 3, leader: 4) == 5)
+        #expect(try ScaleDown.nextToRemove(of: members(4), nodeCount: 3, leader: 4) == 4)
+        #expect(try ScaleDown.nextToRemove(of: members(3), nodeCount: 3, leader: 1) == nil)
     }
 
-    @Test func aNodeThatRunsElsewhereStays() throws {
-        let outside = Shrinking.Member(id: 9, ordinal: nil, isServing: true)
-        #expect(try Shrinking.next(of: members(3) + [outside], nodeCount: 3, leader: 1) == nil)
+    @Test func keepsNodesOutsideTheRelease() throws {
+        let outside = ScaleDown.Member(id: 9, ordinal: nil, isServing: true)
+        #expect(try ScaleDown.nextToRemove(of: members(3) + [outside], nodeCount: 3, leader: 1) == nil)
     }
 
-    @Test func noNodeLeavesUnlessThoseThatStayHaveAMajority() throws {
-        #expect(try Shrinking.next(of: members(5, down: [0]), nodeCount: 3, leader: 3) == 4)
-        #expect(throws: CommandFailure.self) { try Shrinking.next(of: members(5, down: [0, 1]), nodeCount: 3, leader: 3) }
+    @Test func removesANodeOnlyIfTheRestHaveAQuorum() throws {
+        #expect(try ScaleDown.nextToRemove(of: members(5, down: [0]), nodeCount: 3, leader: 3) == 4)
+        #expect(throws: CommandFailure.self) { try ScaleDown.nextToRemove(of: members(5, down: [0, 1]), nodeCount: 3, leader: 3) }
     }
 }

@@ -26,7 +26,7 @@ extension StoreFixture {
 
     func parameter(_ name: String) throws -> ParameterRecord? { try store.parameter(.of(name)) }
 
-    /// As a proposer who knows the newest state, unless `edit` says otherwise.
+    /// Puts a parameter as a proposer with up-to-date state would. `edit` can alter the command first.
     @discardableResult
     func write(_ name: String, _ text: String = "v", by keyring: Keyring? = nil, _ edit: (inout ParameterCommand.Put) -> Void = { _ in }) throws
         -> Outcome
@@ -34,13 +34,13 @@ extension StoreFixture {
         let (id, time, former) = (try ParameterID.of(name), now, try parameter(name)?.current.settings)
         let value = ParameterValue(encrypting: SecretBytes(utf8: text), for: id.arn(in: store.scope), at: time, under: nil, keyring ?? store.keyring)
         var put = ParameterCommand.Put(
-            id: id, overwrites: true, former: former, settings: former ?? .plain, value: value, author: "ann", description: nil, policies: nil,
+            id: id, overwrites: true, previousSettings: former, settings: former ?? .plain, value: value, author: "ann", description: nil, policies: nil,
             tags: [])
         edit(&put)
         return try change(.put(put), at: time)
     }
 
-    /// The values of all versions that are kept, oldest first.
+    /// The values of all retained versions, oldest first.
     func history(_ name: String) throws -> [String] {
         guard let record = try parameter(name) else { return [] }
         return try store.environment.read { txn in

@@ -6,7 +6,7 @@ import Testing
 @testable import State
 @testable import StateSupport
 
-@Suite("The bytes of parameters")
+@Suite("Encodings of parameters")
 struct ParameterFormatTests {
     private let id: ParameterID
     private let idBytes: [UInt8] = [0, 0, 0, 0x1C, 0xBE, 0x99, 0x1A, 0x14, 2, 0x2F, 0x61]
@@ -15,7 +15,7 @@ struct ParameterFormatTests {
 
     init() throws { id = try .of("a") }
 
-    private func wide(_ number: UInt8) -> [UInt8] { [0, 0, 0, 0, 0, 0, 0, number] }
+    private func uint64Bytes(_ number: UInt8) -> [UInt8] { [0, 0, 0, 0, 0, 0, 0, number] }
 
     private func bytes(_ value: some TaggedValue) -> [UInt8] {
         var bytes: [UInt8] = []
@@ -29,13 +29,13 @@ struct ParameterFormatTests {
             number: 4, createdAt: Timestamp(millisecondsSince1970: 5), author: "w",
             settings: ParameterSettings(type: .secureString, tier: .advanced, keyID: "i", allowedPattern: nil, dataType: .jsonc), description: "d",
             policies: policies, value: value)
-        let versionBytes = wide(4) + wide(5) + [1, 0x77, 3, 2, 1, 1, 0x69, 0, 16, 1, 1, 0x64, 1, 2, 0, 0, 0, 9, 2, 1, 1, 1, 0x6B, 1, 7, 1, 8]
+        let versionBytes = uint64Bytes(4) + uint64Bytes(5) + [1, 0x77, 3, 2, 1, 1, 0x69, 0, 16, 1, 1, 0x64, 1, 2, 0, 0, 0, 9, 2, 1, 1, 1, 0x6B, 1, 7, 1, 8]
         let record = ParameterRecord(
             id: id, number: 1, changeIndex: 2, changedAt: Timestamp(millisecondsSince1970: 3), current: version,
             labels: [ParameterLabel(name: "l", version: 4)], tags: [tag])
         var (row, olderRow): ([UInt8], [UInt8]) = ([], [])
         record.encode(to: &row)
-        let parts: [[UInt8]] = [[1], idBytes, wide(1), wide(2), wide(3), versionBytes, [1, 1, 0x6C], wide(4), [1, 1, 0x74, 1, 0x75]]
+        let parts: [[UInt8]] = [[1], idBytes, uint64Bytes(1), uint64Bytes(2), uint64Bytes(3), versionBytes, [1, 1, 0x6C], uint64Bytes(4), [1, 1, 0x74, 1, 0x75]]
         #expect(row == Array(parts.joined()))
         #expect(try ParameterRecord(decoding: row.span.bytes) == record)
         for count in row.indices {
@@ -47,7 +47,7 @@ struct ParameterFormatTests {
         #expect(ParameterCounts(standard: 2, advanced: 3).encoded.array == [1, 0, 0, 0, 2, 0, 0, 0, 3])
     }
 
-    @Test func `a row does not tell the length of a value under a KMS key`() {
+    @Test func `a row does not reveal the length of a value under a KMS key`() {
         let counts = [100, 200].map { count in
             var bytes: [UInt8] = []
             bytes.write(ParameterValue.underKMSKey(reference: "k", blob: [UInt8](repeating: 1, count: count)))
@@ -58,7 +58,7 @@ struct ParameterFormatTests {
 
     @Test func commands() throws {
         let put = ParameterCommand.Put(
-            id: id, overwrites: true, former: .plain, settings: .advanced, value: .underKMSKey(reference: "k", blob: [1, 2]), author: "w",
+            id: id, overwrites: true, previousSettings: .plain, settings: .advanced, value: .underKMSKey(reference: "k", blob: [1, 2]), author: "w",
             description: "", policies: [ParameterPolicy(rule: .expiration(StoreFixture.start))], tags: [tag])
         let all: [ParameterCommand] = [
             .put(put), .delete([id]), .label(id, version: nil, ["l"]), .unlabel(id, version: 2, ["l"]), .tag(id, [tag]), .untag(id, [tag.key]),

@@ -8,7 +8,7 @@ import Testing
 @testable import State
 @testable import StateSupport
 
-@Suite("What apply does with parameters")
+@Suite("Applying parameter commands")
 struct ParameterRuleTests {
     private let fixture: StoreFixture
     private let day = ParameterPolicy.Period(count: 1, unit: .days)
@@ -17,7 +17,7 @@ struct ParameterRuleTests {
 
     private func counts() throws -> ParameterCounts? { try fixture.store.parameterCounts().first?.counts }
 
-    @Test func `a hundred versions are kept, and a label holds the oldest`() throws {
+    @Test func `a hundred versions are kept, and a label on the oldest blocks writes`() throws {
         for number in 1...101 { #expect(try fixture.write("a", "\(number)") == .answered(.version(Int64(number)))) }
         #expect(try fixture.history("a") == (2...101).map(String.init) && fixture.rowCount("parameterVersions") == 99)
         #expect(try fixture.change(.label(.of("a"), version: 1, ["x"])) == .refused(.versionNotFound(1)))
@@ -27,19 +27,19 @@ struct ParameterRuleTests {
         #expect(try fixture.write("a") == .answered(.version(102)))
     }
 
-    @Test func `a write that was checked against other settings is refused`() throws {
+    @Test func `a write validated against outdated settings is refused`() throws {
         try fixture.write("a") { $0.settings.allowedPattern = "v" }
-        #expect(try fixture.write("a") { ($0.former, $0.settings) = (.plain, .plain) } == .refused(.outdated))
-        #expect(try fixture.write("a") { $0.former = nil } == .refused(.outdated))
+        #expect(try fixture.write("a") { ($0.previousSettings, $0.settings) = (.plain, .plain) } == .refused(.outdated))
+        #expect(try fixture.write("a") { $0.previousSettings = nil } == .refused(.outdated))
         #expect(try fixture.write("a") { $0.overwrites = false } == .refused(.alreadyExists))
-        #expect(try fixture.write("b") { $0.former = .plain } == .refused(.outdated))
+        #expect(try fixture.write("b") { $0.previousSettings = .plain } == .refused(.outdated))
         #expect(try fixture.history("a") == ["v"] && fixture.parameter("b") == nil)
     }
 
-    @Test func `a write that was allowed by other tags is refused`() throws {
+    @Test func `a write authorized against outdated tags is refused`() throws {
         let (id, tags) = (try ParameterID.of("a"), [Tag(key: TagKey("team"), value: "blue")])
         func delete(knowing tags: [State.Tag]) throws -> Outcome {
-            let permit = Permit(accounts: [], protection: Digest(tagsOfParameters: [tags]))
+            let permit = Permit(accounts: [], resourceFingerprint: Digest(tagsOfParameters: [tags]))
             return try fixture.apply(Mutation(account: id.account, at: fixture.now, keyTerm: 1, permit: permit, command: .parameters(.delete([id]))))
         }
         try fixture.write("a") { $0.tags = tags }
@@ -47,7 +47,7 @@ struct ParameterRuleTests {
         #expect(try delete(knowing: tags) == .answered(.deleted([.string])))
     }
 
-    @Test func `a deletion leaves only what watchers are told, and the counts follow`() throws {
+    @Test func `a deletion leaves only removal records for watchers, and updates the counts`() throws {
         try fixture.write("a")
         try fixture.write("b")
         try fixture.write("a") { ($0.settings, $0.policies) = (.advanced, [ParameterPolicy(rule: .noChangeNotification(after: day))]) }
@@ -56,19 +56,19 @@ struct ParameterRuleTests {
         #expect(try counts() == ParameterCounts())
         #expect(try ["parameters", "parameterVersions", "parameterPolicies", "parameterRemovals"].map(fixture.rowCount) == [0, 0, 0, 3])
         let later = fixture.now.adding(days: 2)
-        for (account, command) in try PolicyEnforcer.commands(in: fixture.store, at: later, forgets: true) {
+        for (account, command) in try PolicyEnforcer.commands(in: fixture.store, at: later, prunesRemovals: true) {
             try fixture.apply(command, account: account, at: later)
         }
         #expect(try fixture.rowCount("parameterRemovals") == 1)
     }
 
-    @Test func `policies act by the time of the mutation, and a write starts the time without a change anew`() throws {
+    @Test func `policies use the mutation's time, and a write restarts the no-change period`() throws {
         let (id, start) = (try ParameterID.of("a"), fixture.now)
         let rules: [ParameterPolicy.Rule] = [
             .expiration(start.adding(days: 9)), .expirationNotification(before: day), .noChangeNotification(after: day),
         ]
         func finished() throws -> [Bool]? { try fixture.parameter("a")?.current.policies.map(\.isFinished) }
-        func due(at time: Timestamp) throws -> Int { try PolicyEnforcer.commands(in: fixture.store, at: time, forgets: false).count }
+        func due(at time: Timestamp) throws -> Int { try PolicyEnforcer.commands(in: fixture.store, at: time, prunesRemovals: false).count }
         func findings(at time: Timestamp) throws -> [String] { try ParameterFindings(store: fixture.store, now: time).all().map(\.code) }
         try fixture.write("a") { ($0.settings, $0.policies) = (.advanced, rules.map { ParameterPolicy(rule: $0) }) }
         #expect(try due(at: start) == 0 && findings(at: start) == [])
@@ -85,7 +85,7 @@ struct ParameterRuleTests {
         #expect(try fixture.parameter("a") == nil && findings(at: late) == [])
     }
 
-    @Test func `new keys reach every version, also of a write that comes late`() throws {
+    @Test func `key rotation rewraps every version, including a late write under old keys`() throws {
         let path = FileManager.default.temporaryDirectory.appendingPathComponent("keyring-" + Keyring.randomIdentifier()).path
         defer { try? FileManager.default.removeItem(atPath: path) }
         let oldKeys = fixture.store.keyring.copy()
@@ -96,6 +96,6 @@ struct ParameterRuleTests {
         try fixture.write("a", "4")
         try fixture.rekey(keyFile: path) { $0.phase == .idle }
         #expect(try fixture.store.keyring.terms == 2...2 && fixture.history("a") == ["1", "2", "3", "4"])
-        #expect(try fixture.store.openAllParameters() == TableCheck(rowCount: 1, valueCount: 4, lostValueCount: 0))
+        #expect(try fixture.store.verifyAllParameters() == TableCheck(rowCount: 1, valueCount: 4, lostValueCount: 0))
     }
 }

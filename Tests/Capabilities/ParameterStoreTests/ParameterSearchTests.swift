@@ -10,13 +10,13 @@ struct ParameterSearchTests {
 
     init() throws { fixture = try StoreFixture() }
 
-    /// The entries of each page of three, folders first and with their counts.
+    /// Returns the entries of each three-entry page, with folders and their counts first.
     private func pages(
         prefix: String = "/", text: String = "", hasFolders: Bool = true, reach: [String] = [""], where isVisible: ((ParameterRecord) -> Bool)? = nil
     ) throws -> [[String]] {
         var (pages, cursor): ([[String]], String?) = ([], nil)
         repeat {
-            var search = ParameterSearch(in: StoreFixture.account, prefix: prefix, text: text, hasFolders: hasFolders, limit: 3, from: cursor)
+            var search = ParameterSearch(in: StoreFixture.account, prefix: prefix, text: text, groupsByFolder: hasFolders, limit: 3, from: cursor)
             while !search.isDone { try search.step(within: Set(reach.map { Array($0.utf8) }), of: fixture.store, where: isVisible) }
             pages.append(search.folders.map { "\($0.name) \($0.count)" } + search.records.map(\.id.name.path))
             cursor = search.cursor
@@ -24,19 +24,19 @@ struct ParameterSearchTests {
         return pages
     }
 
-    @Test func `a folder is counted whole, and is on one page only`() throws {
+    @Test func `a folder is counted in full and appears on only one page`() throws {
         for name in ["/a", "/a.", "/a/b", "/a/c/d", "/a0", "/b/c"] { try fixture.write(name) }
         #expect(try pages() == [["/a/ 2", "/a", "/a."], ["/b/ 1", "/a0"]])
         #expect(try pages(prefix: "a/") == [["/a/c/ 1", "/a/b"]])
     }
 
-    @Test func `hidden parameters change no page, however many steps they take`() throws {
+    @Test func `hidden parameters do not affect pages, however many steps they take`() throws {
         for number in 100..<400 { try fixture.write("/a/\(number)") }
         #expect(try pages(hasFolders: false) { $0.id.name.path.hasSuffix("99") } == [["/a/199", "/a/299", "/a/399"]])
         #expect(try pages { _ in true } == [["/a/ 300"]])
     }
 
-    @Test func `ranges that overlap give each parameter once, and others are not opened`() throws {
+    @Test func `overlapping ranges return each parameter once, and other rows are not decrypted`() throws {
         for name in ["/a/b", "/a/c", "/b/a", "/c/a"] { try fixture.write(name) }
         var opened: [String] = []
         let found = try pages(reach: ["parameter/a", "parameter/a/b", "parameter/c/", "secret:b"]) { record in
@@ -46,7 +46,7 @@ struct ParameterSearchTests {
         #expect(found == [["/a/ 2", "/c/ 1"]] && opened == ["/a/b", "/a/c", "/c/a"])
     }
 
-    @Test func `a text is found in any case, also beyond the end of a key`() throws {
+    @Test func `text matches case-insensitively, even past the database's key length`() throws {
         let long = "/" + String(repeating: "p", count: 500)
         for name in ["/x/Stripe-key", "/x/other", long + "STRIPE", long + "other"] { try fixture.write(name) }
         #expect(try pages(text: "striPe", hasFolders: false) == [[long + "STRIPE", "/x/Stripe-key"]])

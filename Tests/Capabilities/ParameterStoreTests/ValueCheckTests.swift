@@ -6,17 +6,17 @@ import Testing
 @testable import ParameterStore
 @testable import State
 
-@Suite("What a value or a policy must look like")
+@Suite("Validating values and policies")
 struct ValueCheckTests {
     private func verdict(_ pattern: String, _ text: String) -> PatternVerdict {
-        Array(text.utf8).withUnsafeBytes { JavaPattern(pattern)?.verdict(on: $0) ?? .malformed }
+        Array(text.utf8).withUnsafeBytes { JavaPattern(pattern)?.match(on: $0) ?? .malformed }
     }
 
     @Test(arguments: [
         (#"\d+"#, "12", "12\n"), ("a|ab", "ab", "abc"), ("(?=.*[A-Z]).{3}", "aBc", "abc"), (#"\u00e9\p{Alpha}"#, "éa", "éé"),
         (#"[\p{Digit}x]\P{Space}"#, "1a", "1 "), (#"\Q[&&(*\E"#, "[&&(*", "a"), ("[]a]+", "]a", "b"), (#"\[a&&b"#, "[a&&b", "a"), (".", "😀", "\r"),
     ])
-    func `a pattern means what it does in Java`(pattern: String, good: String, bad: String) {
+    func `patterns have Java's semantics`(pattern: String, good: String, bad: String) {
         #expect(verdict(pattern, good) == .matches && verdict(pattern, bad) == .differs)
     }
 
@@ -28,14 +28,14 @@ struct ValueCheckTests {
         ("(?<n>a){33}", String(repeating: "a", count: 33), "a"),
         (#"(a)(b){1,40}\2"#, "abb", "aba"), ("(?i:a)b{2,}", "Abb", "ABB"),
     ])
-    func `everyday patterns of Java are translated`(pattern: String, good: String, bad: String) {
+    func `common Java patterns are translated`(pattern: String, good: String, bad: String) {
         #expect(verdict(pattern, good) == .matches && verdict(pattern, bad) == .differs)
     }
 
-    @Test func `a pattern applies to each item of a list, unless the stored list needs it to apply to the whole`() {
+    @Test func `a pattern applies to each list item, unless the stored list only matches as a whole`() {
         func admits(_ value: String, _ pattern: String, over former: String? = nil) -> Bool {
             let settings = ParameterSettings(type: .stringList, tier: .standard, keyID: nil, allowedPattern: pattern, dataType: .text)
-            return (try? settings.check(SecretBytes(utf8: value), formerList: former.map { SecretBytes(utf8: $0) })) != nil
+            return (try? settings.check(SecretBytes(utf8: value), previousList: former.map { SecretBytes(utf8: $0) })) != nil
         }
         #expect(admits("80,443", "^[0-9]+$") && !admits("80,,443", "^[0-9]+$") && !admits("https://a,http://b", "^https://.*$"))
         #expect(!admits("https://a,http://b", "^https://.*$", over: "https://a"))
@@ -43,11 +43,11 @@ struct ValueCheckTests {
     }
 
     @Test(arguments: ["(", "[a", "a\\", "[a-z&&[^b]]", "[a[b]]", "a(*ACCEPT)", #"\u12"#, #"\C"#])
-    func `a pattern that is malformed, or would mean something else, is refused`(pattern: String) { #expect(verdict(pattern, "a") == .malformed) }
+    func `a malformed or untranslatable pattern is refused`(pattern: String) { #expect(verdict(pattern, "a") == .malformed) }
 
-    /// The second one takes few steps, each of which scans the whole text.
+    /// The second pattern takes few steps, but each step scans the whole text.
     @Test(arguments: [#"(a+)+\d"#, #"(?:(?=a*+!)a|(?=a*+!)a)*\d"#])
-    func `a pattern that would run for ever is cut off`(pattern: String) {
+    func `a runaway pattern is aborted`(pattern: String) {
         #expect(verdict(pattern, String(repeating: "a", count: 8_000) + "!") == .tooCostly)
     }
 
@@ -56,8 +56,8 @@ struct ValueCheckTests {
         (.ipv4Address, "192.0.2.1", "192.0.2.1\0"), (.ipv6Address, "2001:db8::1", "192.0.2.1"), (.url, "https://a/b", "a/b"),
         (.json, #"{"a":[1]}"#, "[1,]"), (.jsonc, "{\"//\\\"\":[1,/* ] */],} // end", "1 /*"), (.region, "us-gov-west-1", "west"),
     ])
-    func `a data type takes its own values`(type: DataType, good: String, bad: String) {
-        #expect(type.admits(SecretBytes(utf8: good), isList: false) && !type.admits(SecretBytes(utf8: bad), isList: false))
+    func `each data type accepts only valid values`(type: DataType, good: String, bad: String) {
+        #expect(type.accepts(SecretBytes(utf8: good), isList: false) && !type.accepts(SecretBytes(utf8: bad), isList: false))
     }
 
     @Test func `only a reference to a parameter counts as nesting`() {
@@ -67,9 +67,9 @@ struct ValueCheckTests {
         #expect(nests == [true, true, false, false, false])
     }
 
-    @Test func `policies read back in one spelling`() throws {
+    @Test func `policies are normalized, and invalid ones are refused`() throws {
         func policy(_ type: String, _ attributes: String) -> String { #"{"Type":"\#(type)","Version":"1.0","Attributes":{\#(attributes)}}"# }
-        func read(_ text: String) throws -> [String] { try ParameterPolicy.list("[\(text)]", now: Timestamp(millisecondsSince1970: 1)).map(\.text) }
+        func read(_ text: String) throws -> [String] { try ParameterPolicy.parseList("[\(text)]", now: Timestamp(millisecondsSince1970: 1)).map(\.text) }
         #expect(
             try read(policy("Expiration", #""Timestamp":"2030-01-01T01:00:00.000+01:00""#)) == [
                 policy("Expiration", #""Timestamp":"2030-01-01T00:00:00Z""#)

@@ -3,23 +3,23 @@ import Testing
 
 @testable import Providers
 
-@Suite("How often strangers can make a node call out", .timeLimit(.minutes(5)))
+@Suite("Limits on outbound calls that unauthenticated requests can trigger", .timeLimit(.minutes(5)))
 struct LimitsTests {
-    private final class Beginnings: Sendable {
+    private final class StartTimes: Sendable {
         let times = Mutex<[ContinuousClock.Instant]>([])
 
-        func note() { times.withLock { $0.append(.now) } }
+        func record() { times.withLock { $0.append(.now) } }
     }
 
-    @Test("calls to endpoints have a burst, a rate, and a number that may be open")
+    @Test("endpoint calls are limited by burst, rate and concurrency")
     func calls() {
-        var allowance = CallAllowance()
+        var limiter = ProviderCallLimiter()
         let start = ContinuousClock.now
         func admitted(at now: ContinuousClock.Instant, ending: Bool) -> Int {
             var count = 0
-            while allowance.begin(at: now) {
+            while limiter.begin(at: now) {
                 count += 1
-                if ending { allowance.end() }
+                if ending { limiter.end() }
             }
             return count
         }
@@ -28,35 +28,35 @@ struct LimitsTests {
         #expect(admitted(at: start + .seconds(60), ending: false) == 64)
     }
 
-    @Test("each caller gets a fetch that began after it came, and callers share fetches")
+    @Test("callers share fetches, and each gets one that started after it arrived")
     func sharing() async throws {
-        let (pacer, fetches, start) = (FetchPacer(pause: .milliseconds(100), spacing: .zero), Beginnings(), ContinuousClock.now)
+        let (pacer, fetches, start) = (FetchPacer(issuerInterval: .milliseconds(100), globalInterval: .zero), StartTimes(), ContinuousClock.now)
         try await withThrowingDiscardingTaskGroup { group in
             for _ in 0..<200 {
                 group.addTask {
-                    let came = ContinuousClock.now
-                    try await pacer.share(for: "a") { fetches.note() }
-                    #expect(fetches.times.withLock { $0.contains { $0 >= came } })
+                    let arrival = ContinuousClock.now
+                    try await pacer.runOrJoin(for: "a") { fetches.record() }
+                    #expect(fetches.times.withLock { $0.contains { $0 >= arrival } })
                 }
             }
         }
         #expect(Double(fetches.times.withLock { $0.count }) <= 1 + (ContinuousClock.now - start) / .milliseconds(100))
     }
 
-    @Test("fetches for different issuers keep their distance, too")
+    @Test("fetches for different issuers are spaced out too")
     func spacing() async throws {
-        let (pacer, start) = (FetchPacer(pause: .zero, spacing: .milliseconds(20)), ContinuousClock.now)
+        let (pacer, start) = (FetchPacer(issuerInterval: .zero, globalInterval: .milliseconds(20)), ContinuousClock.now)
         try await withThrowingDiscardingTaskGroup { group in
-            for issuer in 0..<6 { group.addTask { try await pacer.share(for: "\(issuer)") {} } }
+            for issuer in 0..<6 { group.addTask { try await pacer.runOrJoin(for: "\(issuer)") {} } }
         }
         #expect(ContinuousClock.now - start >= .milliseconds(100))
     }
 
-    @Test("a caller hears of a failed fetch, and of a full queue")
+    @Test("a failed fetch and a full queue are reported to the caller")
     func failures() async {
         let failure = ProviderFailure(.unreachable, "down")
-        await #expect(throws: failure) { try await FetchPacer().share(for: "a") { () throws(ProviderFailure) in throw failure } }
-        let full = await #expect(throws: ProviderFailure.self) { try await FetchPacer(waitingCountMax: 0).share(for: "a") {} }
+        await #expect(throws: failure) { try await FetchPacer().runOrJoin(for: "a") { () throws(ProviderFailure) in throw failure } }
+        let full = await #expect(throws: ProviderFailure.self) { try await FetchPacer(waitingCountMax: 0).runOrJoin(for: "a") {} }
         #expect(full?.kind == .busy)
     }
 }

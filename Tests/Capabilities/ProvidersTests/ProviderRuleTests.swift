@@ -3,7 +3,7 @@ import Testing
 @testable import AWSClient
 @testable import Providers
 
-@Suite("Where nodes may connect for an issuer")
+@Suite("URLs that nodes may fetch for an issuer")
 struct ProviderRuleTests {
     private let rule = ProviderRule(
         issuer: "https://login.example.org/realms/staff", hosts: ["Keys.example.org", "api.example.org:6443", "[2001:db8::1]:8443"],
@@ -13,7 +13,7 @@ struct ProviderRuleTests {
         "https://login.example.org", "https://login.example.org:443/any/path?a=b", "https://LOGIN.example.org/keys", "https://keys.example.org/",
         "https://api.example.org:6443/openid/v1/jwks", "https://[2001:db8::1]:8443/keys", "https://own.example.org:444/jwks",
     ])
-    func allowed(url: String) throws { #expect(try rule.admit(url).target.hasPrefix("/")) }
+    func allowed(url: String) throws { #expect(try rule.requireAllowed(url).target.hasPrefix("/")) }
 
     @Test(arguments: [
         "", "/keys", "http://login.example.org/keys", "login.example.org/keys", "https://login.example.org:8443/keys", "https://api.example.org/",
@@ -24,9 +24,9 @@ struct ProviderRuleTests {
         "https://login.example.org/\r\nHost: other", "https://[2001:db8::1]/keys", "https://192.0.2.1/keys",
         "https://login.example.org/" + String(repeating: "a", count: 1_024),
     ])
-    func forbidden(url: String) { #expect(#expect(throws: ProviderFailure.self) { try rule.admit(url) }?.kind == .notAllowed) }
+    func forbidden(url: String) { #expect(#expect(throws: ProviderFailure.self) { try rule.requireAllowed(url) }?.kind == .notAllowed) }
 
-    @Test("spellings of an issuer have one name and one discovery document")
+    @Test("equivalent issuer URLs share a name and a discovery URL")
     func spellings() {
         #expect(ProviderRule.name(of: "https://Login.example.org:443/a/") == "login.example.org/a")
         #expect(ProviderRule(issuer: "https://i.example/a/").discoveryURL == "https://i.example/a/.well-known/openid-configuration")
@@ -41,8 +41,8 @@ struct ProviderRuleTests {
         ProviderRule(issuer: "https://i.example", tokenFile: "token"), ProviderRule(issuer: "https://i.example", keysURL: "http://i.example/keys"),
         ProviderRule(issuer: "https://i.example", refreshSeconds: 59),
     ])
-    func flaws(flawed: ProviderRule) {
-        #expect(flawed.flaw(takesShortSchedules: false) != nil)
-        #expect(rule.flaw(takesShortSchedules: false) == nil)
+    func invalidRules(flawed: ProviderRule) {
+        #expect(flawed.validationError(takesShortSchedules: false) != nil)
+        #expect(rule.validationError(takesShortSchedules: false) == nil)
     }
 }

@@ -8,8 +8,8 @@ import Testing
 @Suite("Allowed issuers in the state")
 struct ProviderStateTests {
     private let rule = ProviderRule(issuer: "https://i")
-    private let old = Published(keySet: "old")
-    private let new = Published(discovery: "d", keySet: "new")
+    private let old = PublishedDocuments(keySet: "old")
+    private let new = PublishedDocuments(discovery: "d", keySet: "new")
     private let fixture: StoreFixture
 
     init() throws {
@@ -20,7 +20,7 @@ struct ProviderStateTests {
     private func apply(_ command: ProviderCommand) throws -> Outcome { try fixture.apply(Command(command)) }
     private var record: ProviderRecord { get throws { try #require(try fixture.store.providerRecord("i")) } }
 
-    @Test("a slow fetch brings back neither a withdrawn key nor a removed issuer")
+    @Test("a slow fetch restores neither a withdrawn key nor a removed issuer")
     func slowFetch() throws {
         let basis = try record.revision
         #expect(try apply(.store("i", basis: basis, new)) == .done)
@@ -34,7 +34,7 @@ struct ProviderStateTests {
         #expect(try record.published == nil)
     }
 
-    @Test("a failure keeps the keys, which are stale after three intervals")
+    @Test("a failed fetch keeps the keys, which go stale after three intervals")
     func failure() throws {
         let fetchedAt = try #require(try record.fetchedAt)
         #expect(try !record.isDue(at: fetchedAt.adding(milliseconds: 299_999)))
@@ -45,7 +45,7 @@ struct ProviderStateTests {
         #expect(!failed.isStale(at: fetchedAt.adding(milliseconds: 899_999)) && failed.isStale(at: fetchedAt.adding(milliseconds: 900_000)))
     }
 
-    @Test("a full list takes no further issuer, and still takes a changed rule")
+    @Test("a full list refuses new issuers but accepts rule changes")
     func limit() throws {
         for number in 1..<ProviderRule.countMax { #expect(try apply(.allow("i\(number)", rule, nil)) == .done) }
         #expect(try apply(.allow("more", rule, nil)) == .failed(.expired))
@@ -53,7 +53,7 @@ struct ProviderStateTests {
         #expect(try record.published == old)
     }
 
-    @Test("the bytes of commands and of a record")
+    @Test("commands and records have a stable encoding")
     func bytes() throws {
         func number<Number: FixedWidthInteger>(_ value: Number) -> [UInt8] {
             var bytes: [UInt8] = []
@@ -61,7 +61,7 @@ struct ProviderStateTests {
             return bytes
         }
         let rule = ProviderRule(issuer: "u", hosts: ["h"], authorities: "a", tokenFile: "t", keysURL: "k", refreshSeconds: 60, isImplied: true)
-        let (published, basis) = (Published(discovery: "d", keySet: "s"), number(UInt64(7)))
+        let (published, basis) = (PublishedDocuments(discovery: "d", keySet: "s"), number(UInt64(7)))
         let ruleBytes: [[UInt8]] = [[1, 1, 0x75, 1, 1, 0x68, 1, 1, 0x61, 1, 1, 0x74, 1, 1, 0x6B], number(Int64(60)), [1]]
         let cases: [(ProviderCommand, [[UInt8]])] = [
             (.allow("i", rule, nil), [[35, 1, 1, 0x69]] + ruleBytes + [[0]]),

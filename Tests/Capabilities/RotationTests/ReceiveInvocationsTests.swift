@@ -8,7 +8,7 @@ import Testing
 @testable import Rotation
 @testable import State
 
-@Suite("Runners that ask for work", .timeLimit(.minutes(5)))
+@Suite("Runners polling for work", .timeLimit(.minutes(5)))
 struct ReceiveInvocationsTests {
     private func receive(_ service: TestService, from client: ClientPresence) async throws -> TestAnswer {
         try await service.begin(target: "Conclave.ReceiveInvocations", of: "conclave", ["ReceiptId": newToken()], from: client).get()
@@ -19,7 +19,7 @@ struct ReceiveInvocationsTests {
         return try service.store.claimedInvocations(of: try #require(AccountID(TestService.account))).count
     }
 
-    @Test func `a runner that has ended its direction still gets the work that waits`() async throws {
+    @Test func `a half-closed runner still receives pending work`() async throws {
         let service = try TestService()
         let trust =
             #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"Service":"lambda.amazonaws.com"},"Action":"sts:AssumeRole"}}"#
@@ -33,7 +33,7 @@ struct ReceiveInvocationsTests {
         try #require(invoked.status == 202, "\(invoked.body)")
 
         let gone = ClientPresence()
-        gone.leave()
+        gone.markDisconnected()
         #expect(try await receive(service, from: gone).list("Invocations").count == 1)
         #expect(try await claimCount(service) == 1)
     }

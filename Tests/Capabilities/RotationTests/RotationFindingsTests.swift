@@ -12,12 +12,12 @@ import Testing
 struct RotationFindingsTests {
     private static let function = "arn:aws:lambda:eu-north-1:123456789012:function:f"
     private let fixture: StoreFixture
-    private let watch: RotationFindings
+    private let monitor: RotationFindings
     private let start = ContinuousClock.now
 
     init() throws {
         fixture = try StoreFixture()
-        watch = RotationFindings(store: fixture.store)
+        monitor = RotationFindings(store: fixture.store)
     }
 
     private func add(_ name: String, _ begin: RotationCommand.Start = .later(copy: nil)) throws {
@@ -25,7 +25,7 @@ struct RotationFindingsTests {
         try fixture.apply(.rotation(.of(name), .rotate(function: Self.function, RotationRules(days: 1), begin)))
     }
 
-    private func poll(after seconds: Int = 0) throws -> [Finding] { try watch.findings(at: fixture.now, start + .seconds(seconds)) }
+    private func poll(after seconds: Int = 0) throws -> [Finding] { try monitor.findings(at: fixture.now, start + .seconds(seconds)) }
     private func readCount() throws -> Int { try fixture.store.withIndex(RotationGroup.self) { index, _ in index.readCount } }
 
     @discardableResult
@@ -41,7 +41,7 @@ struct RotationFindingsTests {
         try fixture.apply(.function(.complete(try claim(name), nonce: 7, secret: nil, InvocationResult(isError: true, text: "quoted"))))
     }
 
-    @Test(arguments: [30, 300]) func `a poll reads the rows that changed, however many rotations there are`(count: Int) throws {
+    @Test(arguments: [30, 300]) func `a poll reads only changed rows, however many rotations there are`(count: Int) throws {
         for number in 0..<count { try add("s\(number)") }
         #expect(try poll().isEmpty && readCount() == count)
 
@@ -49,13 +49,13 @@ struct RotationFindingsTests {
         let overdue = try poll()
         #expect(overdue.count == Finding.listedMax + 1 && overdue.map(\.count).reduce(0, +) == count)
         #expect(overdue.allSatisfy { $0.code == "rotation-overdue" })
-        #expect(try fixture.store.rotationTroubles(at: fixture.now).overdue == count && readCount() == count)
+        #expect(try fixture.store.rotationProblemCounts(at: fixture.now).overdue == count && readCount() == count)
 
         try fixture.apply(.rotation(.of("s3"), .cancel))
         #expect(try poll().map(\.count).reduce(0, +) == count - 1 && readCount() == count + 1)
     }
 
-    @Test func `a failure names its secret, and not what the user's function said`() throws {
+    @Test func `a failure names its secret, but omits the function's output`() throws {
         try add("s", .now(token: .random()))
         try fail("s")
         let finding = try #require(try poll().first)
@@ -78,12 +78,12 @@ struct RotationFindingsTests {
 
     @Test func `the findings follow an installed snapshot`() throws {
         let (other, directory) = (try StoreFixture(keyring: fixture.store.keyring), try SnapshotDirectory())
-        let otherWatch = RotationFindings(store: other.store)
-        #expect(try otherWatch.findings(at: fixture.now, start).isEmpty)
+        let otherMonitor = RotationFindings(store: other.store)
+        #expect(try otherMonitor.findings(at: fixture.now, start).isEmpty)
         try add("s", .now(token: .random()))
         try fail("s")
         try fixture.store.writeSnapshot(to: directory.image, attachment: [])
         try other.store.install(snapshot: directory.image)
-        #expect(try otherWatch.findings(at: fixture.now, start).map(\.code) == ["rotation-failing"])
+        #expect(try otherMonitor.findings(at: fixture.now, start).map(\.code) == ["rotation-failing"])
     }
 }

@@ -11,12 +11,13 @@ import Testing
 @testable import State
 @testable import StateSupport
 
-/// What takes hours, lost runners or wrong clocks. What a client can bring about stands in `test_rotation.py`.
+/// Covers cases that need long delays, lost runners or wrong clocks. `test_rotation.py` covers what a client can
+/// trigger.
 struct RotationTests {
     private static let function = "arn:aws:lambda:eu-north-1:123456789012:function:f"
     private let fixture: StoreFixture
 
-    /// The secret `s`, rotated each day from tomorrow on.
+    /// Creates the secret `s`, rotated daily starting tomorrow.
     init() throws {
         fixture = try StoreFixture()
         _ = try fixture.create("s", token: "first")
@@ -28,8 +29,8 @@ struct RotationTests {
     private func kinds() throws -> [RotationEvent.Kind] { try report().rotation.events.map(\.kind) }
     private func due() throws -> [Command] { try fixture.store.dueCommands(by: fixture.now, limit: 10).map(\.command) }
 
-    /// The leader looks at that time.
-    private func lead(at time: Timestamp) throws {
+    /// Sets the clock to `time` and applies the due commands, as the leader would.
+    private func applyDue(at time: Timestamp) throws {
         fixture.now = time
         for command in try due() { try fixture.apply(command) }
     }
@@ -45,20 +46,20 @@ struct RotationTests {
         try fixture.apply(.function(.complete(key, nonce: 7, secret: nil, InvocationResult(isError: isError, text: ""))))
     }
 
-    /// What a good function does.
+    /// Performs the next step as a correct rotation function would.
     private func step() throws {
         guard let run = try report().rotation.run else { return }
-        let current = try report().rotation.current?.rawValue
+        let current = try report().rotation.currentVersion?.rawValue
         try claim()
         if run.step == .createSecret { _ = try fixture.put("s", run.token.rawValue, stages: ["AWSPENDING"]) }
         if run.step == .finishSecret { _ = try fixture.move("s", "AWSCURRENT", from: current, to: run.token.rawValue) }
         try complete()
     }
 
-    @Test func `missed windows bring one rotation, however many leaders claim it`() throws {
+    @Test func `missed windows cause one rotation, however many leaders start it`() throws {
         #expect(try due().isEmpty)
         fixture.now = fixture.now.adding(days: 10)
-        #expect(try fixture.store.rotationTroubles(at: fixture.now).overdue == 1)
+        #expect(try fixture.store.rotationProblemCounts(at: fixture.now).overdue == 1)
         let claims = try due() + due() + due()
         for command in claims.prefix(2) { try fixture.apply(command) }
         for _ in 0..<4 { try step() }
@@ -67,14 +68,14 @@ struct RotationTests {
         #expect(try report().rotation.window?.lowerBound == StoreFixture.start.adding(days: 11))
     }
 
-    @Test func `a clock that goes back brings no window twice`() throws {
-        try lead(at: StoreFixture.start.adding(days: 2))
+    @Test func `a clock that moves back does not repeat a window`() throws {
+        try applyDue(at: StoreFixture.start.adding(days: 2))
         fixture.now = StoreFixture.start
         for _ in 0..<4 { try step() }
         #expect(try report().rotation.window?.lowerBound == StoreFixture.start.adding(days: 3))
     }
 
-    @Test func `a value that is put by hand begins the count of days anew`() throws {
+    @Test func `a manual write restarts the rotation interval`() throws {
         fixture.now = fixture.now.adding(days: 1)
         _ = try fixture.put("s", "by hand")
         #expect(try report().rotation.window?.lowerBound == StoreFixture.start.adding(days: 2))
@@ -87,34 +88,34 @@ struct RotationTests {
         #expect(counts.keys.sorted() == Array(0..<12) && counts.values.allSatisfy((8...12).contains))
     }
 
-    @Test func `tries come ever more rarely, with one token, and never end`() throws {
-        try lead(at: fixture.now.adding(days: 2))
-        var rests: [Int64] = []
+    @Test func `retries back off exponentially, keep their token, and never stop`() throws {
+        try applyDue(at: fixture.now.adding(days: 2))
+        var delays: [Int64] = []
         for _ in 0..<13 {
             try claim()
             try complete(isError: true)
             let next = try #require(try report().rotation.dueAt(secret: 1))
-            rests.append((next.millisecondsSince1970 - fixture.now.millisecondsSince1970) / 1_000)
-            try lead(at: next)
+            delays.append((next.millisecondsSince1970 - fixture.now.millisecondsSince1970) / 1_000)
+            try applyDue(at: next)
         }
-        #expect(rests == [2, 4, 8, 16, 32, 64, 128, 256, 512, 1_024, 2_048, 3_600, 3_600])
+        #expect(delays == [2, 4, 8, 16, 32, 64, 128, 256, 512, 1_024, 2_048, 3_600, 3_600])
         #expect(try Set(report().rotation.events.map(\.token)).count == 1)
-        #expect(try fixture.store.rotationTroubles(at: fixture.now).failing == 1)
+        #expect(try fixture.store.rotationProblemCounts(at: fixture.now).failing == 1)
     }
 
-    @Test func `a runner that is lost ends the try, and its late word does not count`() throws {
-        try lead(at: fixture.now.adding(days: 2))
+    @Test func `a lost runner fails the attempt, and its late result is ignored`() throws {
+        try applyDue(at: fixture.now.adding(days: 2))
         try step()
         try claim()
-        for _ in 0..<2 { try lead(at: fixture.now.adding(milliseconds: 60_000)) }
+        for _ in 0..<2 { try applyDue(at: fixture.now.adding(milliseconds: 60_000)) }
         try claim(nonce: 8)
         try complete()
         #expect(try kinds() == [.started, .stepDone, .stepFailed])
         #expect(try report().rotation.run?.step == .createSecret)
     }
 
-    @Test func `a new rotation waits for the step of one that was given up`() throws {
-        try lead(at: fixture.now.adding(days: 2))
+    @Test func `a new rotation waits for the running step of an abandoned one`() throws {
+        try applyDue(at: fixture.now.adding(days: 2))
         try claim()
         try apply(.abandon)
         try apply(.rotate(function: Self.function, nil, .now(token: VersionID("new"))))
@@ -123,34 +124,34 @@ struct RotationTests {
         #expect(try report().invocation?.purpose == .step(.createSecret, of: .of("s"), VersionID("new"), isTest: false))
     }
 
-    @Test func `a secret that is full of versions keeps its value, and is rotated when there is room`() throws {
+    @Test func `a secret at its version limit keeps its value, and rotates once there is room`() throws {
         for number in 1..<100 { _ = try fixture.put("s", "v\(number)") }
         try apply(.rotate(function: Self.function, nil, .now(token: VersionID("new"))))
         for _ in 0..<4 { try step() }
         #expect(try kinds().last == .stepFailed && fixture.labels("s")["v99"] == ["AWSCURRENT"])
-        try lead(at: fixture.now.adding(days: 1))
+        try applyDue(at: fixture.now.adding(days: 1))
         for _ in 0..<4 { try step() }
         #expect(try fixture.labels("s")["new"] == ["AWSCURRENT", "AWSPENDING"])
     }
 
-    @Test func `a value that was taken back does not return`() throws {
+    @Test func `a rolled-back value is not reused`() throws {
         try apply(.rotate(function: Self.function, nil, .now(token: VersionID("leaked"))))
         for _ in 0..<4 { try step() }
         _ = try fixture.move("s", "AWSCURRENT", from: "leaked", to: "first")
-        try lead(at: fixture.now.adding(days: 2))
+        try applyDue(at: fixture.now.adding(days: 2))
         #expect(try report().rotation.run?.hasValue == false && fixture.labels("s")["leaked"] == ["AWSPREVIOUS"])
     }
 
-    @Test func `a rotation that stands still or is given up behind setSecret counts as failing`() throws {
-        func failing(inDays days: Int) throws -> Int { try fixture.store.rotationTroubles(at: fixture.now.adding(days: days)).failing }
-        try lead(at: fixture.now.adding(days: 2))
+    @Test func `a rotation that stalls or is abandoned after setSecret counts as failing`() throws {
+        func failing(inDays days: Int) throws -> Int { try fixture.store.rotationProblemCounts(at: fixture.now.adding(days: days)).failing }
+        try applyDue(at: fixture.now.adding(days: 2))
         for _ in 0..<2 { try step() }
         #expect(try [0, 1].map(failing) == [0, 1])
         _ = try fixture.put("s", "by hand")
         #expect(try failing(inDays: 0) == 1)
     }
 
-    @Test func `code goes when no function has it`() throws {
+    @Test func `code is deleted once no function uses it`() throws {
         let (kept, left) = (CodeID(partCount: 1, at: fixture.now), CodeID(partCount: 2, at: fixture.now))
         func put(_ id: CodeID) -> Command { .function(.put(name: "f", known: nil, StoredFunction(revision: VersionID("1"), code: id, content: []))) }
         for id in [kept, left] { try fixture.apply(.function(.putCode(id, part: 0, [1]))) }
@@ -163,7 +164,7 @@ struct RotationTests {
     }
 
     @Test(arguments: UInt64(1)...5)
-    func `whatever happens, one invocation at most is there, no run is forgotten, and nothing stays`(seed: UInt64) throws {
+    func `random operations keep at most one invocation, lose no run, and leak no rows`(seed: UInt64) throws {
         var random = SplitMix(seed: seed)
         for number in 0..<150 {
             switch Int.random(in: 0..<16, using: &random) {
@@ -174,27 +175,27 @@ struct RotationTests {
             case 5: try fixture.apply(random.chance(20) ? .deleteSecret(.of("s"), .afterWindow(days: 7)) : .restoreSecret(.of("s")))
             case 6: try claim()
             case 7: try complete(isError: true)
-            case 8, 9: try lead(at: fixture.now.adding(days: 1))
+            case 8, 9: try applyDue(at: fixture.now.adding(days: 1))
             default: try step()
             }
             let report = try report()
-            let labels = report.record.shownVersions.flatMap(\.labels)
+            let labels = report.record.visibleVersions.flatMap(\.labels)
             #expect(labels.contains(.current) && Set(labels).count == labels.count)
             #expect(try fixture.rowCount("invocations") == (report.rotation.invocation == nil ? 0 : 1))
-            #expect(report.rotation.run?.isUnderWay != true || report.invocation != nil)
+            #expect(report.rotation.run?.isAttemptInProgress != true || report.invocation != nil)
         }
         try fixture.apply(.deleteSecret(.of("s"), .immediately))
-        try lead(at: fixture.now.adding(days: 1))
+        try applyDue(at: fixture.now.adding(days: 1))
         #expect(try ["rotations", "invocations", "alarms", "values", "versions"].map(fixture.rowCount) == [0, 0, 0, 0, 0])
     }
 
-    @Test func `a restored state begins no rotation until it is resumed`() throws {
+    @Test func `a restored state starts no rotation until it is resumed`() throws {
         fixture.now = fixture.now.adding(days: 10)
         try fixture.store.separateFromOriginal()
         #expect(try due().isEmpty)
         #expect(try report().isClusterPaused)
         try fixture.apply(.function(.resumeAll))
-        try lead(at: fixture.now)
+        try applyDue(at: fixture.now)
         #expect(try kinds() == [.started])
 
         var bytes: [UInt8] = []
@@ -202,7 +203,7 @@ struct RotationTests {
         #expect(bytes == [9] && Command.function(.resumeAll).level == .v0_9)
     }
 
-    @Test func `the bytes of a check follow those of its rotation`() throws {
+    @Test func `a check is encoded after its rotation`() throws {
         let check = RotationCommand.check(function: "f", version: VersionID("first"))
         var (command, expected): ([UInt8], [UInt8]) = ([], [7])
         command.write(check)
@@ -227,7 +228,7 @@ struct RotationTests {
         #expect(with[0] == 2 && without[0] == 1 && with.dropFirst() == without.dropFirst())
     }
 
-    @Test func `bytes that never change`() throws {
+    @Test func `commands and rows have a stable encoding`() throws {
         let key = InvocationKey(account: StoreFixture.account, function: "f", number: 3)
         let (code, token, copy) = (CodeID(deadline: StoreFixture.start, nonce: 1, partCount: 2), VersionID("t"), NewVersion.of("c", "v", in: "s"))
         let rotations: [RotationCommand] = [
@@ -251,7 +252,7 @@ struct RotationTests {
         try claim()
         all.write(try report().rotation)
         all.write(try #require(try report().invocation) as Invocation)
-        let mark = SHA256.hash(all.span.bytes).hex.prefix(16)
-        #expect(mark == "59212089404c8e97")
+        let hash = SHA256.hash(all.span.bytes).hex.prefix(16)
+        #expect(hash == "59212089404c8e97")
     }
 }

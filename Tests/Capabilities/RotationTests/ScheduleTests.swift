@@ -11,7 +11,7 @@ struct ScheduleTests {
     /// 2027-12-30T10:30Z, a Thursday before a leap year.
     private static let start = Timestamp(millisecondsSince1970: 1_830_162_600_000)
 
-    /// The dates were counted by another program: the recurrence rules of Python's dateutil.
+    /// The expected dates were computed independently, with the recurrence rules of Python's dateutil.
     static let windows = """
         cron(0 0 * * ? *)           | 2027-12-31T00 2028-01-01T00 2028-01-02T00
         cron(0 10 * * ? *)          | 2027-12-31T10 2028-01-01T10 2028-01-02T10
@@ -122,14 +122,14 @@ struct ScheduleTests {
     private func text(_ time: Timestamp) -> String { Date(timeIntervalSince1970: Double(time.millisecondsSince1970 / 1_000)).ISO8601Format() }
 
     @Test(arguments: windows.split(separator: "\n"))
-    func `the next three windows`(_ row: Substring) throws {
+    func `a schedule yields the expected next three windows`(_ row: Substring) throws {
         let schedule = try RotationSchedule(RotationRules(expression: cells(row)[0]))
         let starts = sequence(first: Self.start) { schedule.window(after: $0).lowerBound }.dropFirst().prefix(3)
         #expect(starts.map(text) == cells(row)[1].split(separator: " ").map { "\($0):00:00Z" })
     }
 
     @Test(arguments: refusals.split(separator: "\n"))
-    func `what is no schedule`(_ row: Substring) {
+    func `an invalid schedule is refused with a reason`(_ row: Substring) {
         let cells = cells(row)
         let error = #expect(throws: ScheduleError.self) { try RotationSchedule(RotationRules(expression: cells[0], duration: cells[1].nonEmpty)) }
         #expect(error?.reason.contains(cells[2]) == true)

@@ -13,7 +13,7 @@ struct ValueMaskTests {
         [#"{"host":"db.example","password":"pw!","more":[{"pin":4711}]}"#, "db.example refuses pw! and 4711", "db.example refuses *** and ***"],
         [#"{"password":""}"#, "nothing", "nothing"],
     ])
-    func `a value does not show in an error`(_ row: [String]) {
+    func `secret values are masked in error text`(_ row: [String]) {
         let value = Array(row[0].utf8)
         let shown = ValueMask([SecretBytes(copying: value.span.bytes)]).masking(row[1])
         #expect(shown == row[2])

@@ -12,17 +12,17 @@ import struct Raft.NodeID
 @testable import State
 @testable import StateSupport
 
-@Suite("What the nodes know of their seals")
+@Suite("The replicated seal record")
 struct SealRecordTests {
     let seal = Seal(.first, recipient: SealRecipient(bytes: [7]))
     let one = NodeID(1)
 
-    @Test("the bytes of the commands and of the record")
+    @Test("commands and the record have a stable encoding")
     func bytes() throws {
         let sealBytes = Array("\u{4}file\u{4}file\u{0}\u{1}\u{7}".utf8)
         let number: [UInt8] = [0, 0, 0, 0, 0, 0, 0, 1]
         let cases: [(SealCommand, [[UInt8]])] = [
-            (.addShared(seal), [[2], sealBytes]), (.own(one, [seal]), [[1], number, [1], sealBytes]), (.removeShared(name: "x"), [[3, 1, 0x78]]),
+            (.addShared(seal), [[2], sealBytes]), (.setOwn(one, [seal]), [[1], number, [1], sealBytes]), (.removeShared(name: "x"), [[3, 1, 0x78]]),
             (.close(number: 1), [[4], number]),
         ]
         var record = SealRecord()
@@ -31,7 +31,7 @@ struct SealRecordTests {
             written.write(command)
             let read = try ByteReader.decode(written.span.bytes) { reader throws(DecodingFailure) in try reader.sealCommand() }
             #expect(written == Array(expected.joined()) && read == command)
-            record = try record.changed(by: command, nodes: [one])
+            record = try record.applying(by: command, nodes: [one])
         }
         let parts: [[UInt8]] = [[1, 1], sealBytes, [1], number, [1], sealBytes, number, [1], number]
         let encoded = record.encode()
@@ -39,24 +39,24 @@ struct SealRecordTests {
         #expect(encoded == Array(parts.joined()) && read == record)
     }
 
-    @Test("no node is left without a seal, whichever of two removals comes first")
+    @Test("a node's last seal cannot be removed, in either order of removals")
     func lastSeal() throws {
-        let record = try SealRecord().changed(by: .addShared(seal), nodes: [one]).changed(by: .own(one, [seal]), nodes: [one])
-        let removals: [SealCommand] = [.own(one, []), .removeShared(name: "file")]
+        let record = try SealRecord().applying(by: .addShared(seal), nodes: [one]).applying(by: .setOwn(one, [seal]), nodes: [one])
+        let removals: [SealCommand] = [.setOwn(one, []), .removeShared(name: "file")]
         for (first, second) in zip(removals, removals.reversed()) {
-            let between = try record.changed(by: first, nodes: [one])
-            #expect(throws: SealFailure.lastSeal(one)) { try between.changed(by: second, nodes: [one]) }
+            let between = try record.applying(by: first, nodes: [one])
+            #expect(throws: SealFailure.lastSeal(one)) { try between.applying(by: second, nodes: [one]) }
         }
     }
 
-    @Test("a node's seals take the place of its wrapped root key, and go with the node")
+    @Test("a node's seals replace its wrapped root key, and are removed with the node")
     func nodes() throws {
         let fixture = try StoreFixture()
         _ = try fixture.createCluster()
         _ = try fixture.createToken("t")
         _ = try fixture.admit("second", token: "t")
         try fixture.apply(.backups(.seal(one, RootSeal(kind: "file", wrappedKey: [1]))))
-        try fixture.apply(.seals(.own(one, [seal])))
+        try fixture.apply(.seals(.setOwn(one, [seal])))
         #expect(try fixture.store.backups().seals.isEmpty)
         #expect(try fixture.store.seals().all == [seal])
         _ = try fixture.cluster(.removeNode(one))

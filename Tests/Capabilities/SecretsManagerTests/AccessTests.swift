@@ -2,9 +2,9 @@ import Testing
 
 @testable import APISupport
 
-@Suite("Who may do what to a secret", .timeLimit(.minutes(5)))
+@Suite("Authorizing operations on secrets", .timeLimit(.minutes(5)))
 struct AccessTests {
-    /// Every operation on a secret, with an input beside its `SecretId`.
+    /// Every operation on a secret, with its input other than `SecretId`.
     static let operations: [(name: String, members: [String: any Sendable])] = [
         ("AssociateCrossAccountReplica", ["CrossAccountReplicaARN": "arn:aws:secretsmanager:us-east-1:210987654321:secret:r-abcdef"]),
         ("CancelRotateSecret", [:]), ("DeleteResourcePolicy", [:]), ("DeleteSecret", [:]), ("DescribeSecret", [:]),
@@ -20,90 +20,91 @@ struct AccessTests {
         ("UpdateSecretVersionStage", ["VersionStage": "AWSCURRENT"]), ("ValidateResourcePolicy", ["ResourcePolicy": ResourcePolicyTests.plain]),
     ]
 
-    /// What an operation needs beside the right to its own action.
-    private static let others = [
+    /// The permissions that an operation needs in addition to its own action.
+    private static let extraActions = [
         "AssociateCrossAccountReplica": ["secretsmanager:GetSecretValue"], "ValidateResourcePolicy": ["secretsmanager:PutResourcePolicy"],
     ]
 
-    /// Who calls, what there is of policies, and how AWS's refusal ends; nil if there is none.
-    private struct Situation {
+    /// A caller, the policies that apply, and the expected refusal.
+    private struct AccessScenario {
         let name: String
         var account = TestService.account
-        /// On the user; on the role if there is a session.
+        /// Attached to the user, or to the role if there is a session.
         var policy: String?
         var boundary: String?
         var session: String?
-        /// On the secret. `USER` stands for the caller's ARN.
+        /// Attached to the secret. `USER` is a placeholder for the caller's ARN.
         var resourcePolicy: String?
+        /// The end of AWS's error message, or nil if the call is allowed.
         let refusal: String?
     }
 
-    private static func situations(_ action: String, with others: [String]) -> [Situation] {
+    private static func scenarios(_ action: String, with others: [String]) -> [AccessScenario] {
         typealias D = Document
         let rest = D.of(D.statement([action], not: true))
-        func lacking(_ kind: String) -> String { "because no \(kind) allows the \(action) action" }
+        func notAllowedBy(_ kind: String) -> String { "because no \(kind) allows the \(action) action" }
         func tagged(_ value: String) -> String { D.of(D.statement(if: #"{"StringEquals":{"aws:ResourceTag/team":"\#(value)"}}"#)) }
         let (account, user) = (#"{"AWS":"\#(TestService.otherAccount)"}"#, #"{"AWS":"USER"}"#)
         return [
-            Situation(name: "own-right", policy: D.of(D.statement([action] + others)), refusal: nil),
-            Situation(name: "no-policy", refusal: lacking("identity-based policy")),
-            Situation(name: "all-other-rights", policy: rest, refusal: lacking("identity-based policy")),
-            Situation(
+            AccessScenario(name: "own-right", policy: D.of(D.statement([action] + others)), refusal: nil),
+            AccessScenario(name: "no-policy", refusal: notAllowedBy("identity-based policy")),
+            AccessScenario(name: "all-other-rights", policy: rest, refusal: notAllowedBy("identity-based policy")),
+            AccessScenario(
                 name: "denied", policy: D.of(D.statement(), D.statement("Deny", [action])),
                 refusal: "with an explicit deny in an identity-based policy"),
-            Situation(name: "bounded", policy: D.everything, boundary: rest, refusal: lacking("permissions boundary")),
-            Situation(name: "in-bounds", policy: D.everything, boundary: D.everything, refusal: nil),
-            Situation(name: "session", policy: D.everything, session: D.everything, refusal: nil),
-            Situation(name: "narrow-session", policy: D.everything, session: rest, refusal: lacking("session policy")),
-            Situation(
+            AccessScenario(name: "bounded", policy: D.everything, boundary: rest, refusal: notAllowedBy("permissions boundary")),
+            AccessScenario(name: "in-bounds", policy: D.everything, boundary: D.everything, refusal: nil),
+            AccessScenario(name: "session", policy: D.everything, session: D.everything, refusal: nil),
+            AccessScenario(name: "narrow-session", policy: D.everything, session: rest, refusal: notAllowedBy("session policy")),
+            AccessScenario(
                 name: "session-denied", policy: D.everything, session: D.of(D.statement(), D.statement("Deny", [action])),
                 refusal: "with an explicit deny in a session policy"),
-            Situation(name: "tag", policy: tagged("red"), refusal: nil),
-            Situation(name: "other-tag", policy: tagged("blue"), refusal: lacking("identity-based policy")),
-            Situation(name: "granted-by-secret", resourcePolicy: D.of(D.statement([action] + others, principal: user)), refusal: nil),
-            Situation(
+            AccessScenario(name: "tag", policy: tagged("red"), refusal: nil),
+            AccessScenario(name: "other-tag", policy: tagged("blue"), refusal: notAllowedBy("identity-based policy")),
+            AccessScenario(name: "granted-by-secret", resourcePolicy: D.of(D.statement([action] + others, principal: user)), refusal: nil),
+            AccessScenario(
                 name: "denied-by-secret", policy: D.everything, resourcePolicy: D.of(D.statement("Deny", [action], principal: #""*""#)),
                 refusal: "with an explicit deny in a resource-based policy"),
-            Situation(
+            AccessScenario(
                 name: "both-agree", account: TestService.otherAccount, policy: D.everything, resourcePolicy: D.of(D.statement(principal: account)),
                 refusal: nil),
-            Situation(name: "secret-silent", account: TestService.otherAccount, policy: D.everything, refusal: lacking("resource-based policy")),
-            Situation(
+            AccessScenario(name: "secret-silent", account: TestService.otherAccount, policy: D.everything, refusal: notAllowedBy("resource-based policy")),
+            AccessScenario(
                 name: "caller-without", account: TestService.otherAccount, resourcePolicy: D.of(D.statement(principal: user)),
-                refusal: lacking("identity-based policy")),
+                refusal: notAllowedBy("identity-based policy")),
         ]
     }
 
     @Test(arguments: operations.indices)
-    func `an operation asks for the right to its action, of every sort of policy`(_ row: Int) async throws {
+    func `each operation needs permission for its action under every kind of policy`(_ row: Int) async throws {
         let (operation, members) = Self.operations[row]
         let service = try TestService()
         try await service.makeAccount(TestService.otherAccount)
         let action = "secretsmanager:\(operation)"
-        for situation in Self.situations(action, with: Self.others[operation] ?? []) {
-            let arn = try await service.makeSecret("of/\(situation.name)", ["Tags": [["Key": "Team", "Value": "red"]]])
+        for scenario in Self.scenarios(action, with: Self.extraActions[operation] ?? []) {
+            let arn = try await service.makeSecret("of/\(scenario.name)", ["Tags": [["Key": "Team", "Value": "red"]]])
             let request = members.merging(["SecretId": arn]) { $1 }
             let (caller, answer): (String, TestAnswer)
-            if let session = situation.session {
-                let role = try await service.makeRole(situation.name, policy: situation.policy)
+            if let session = scenario.session {
+                let role = try await service.makeRole(scenario.name, policy: scenario.policy)
                 let credentials = try service.openSession(in: role, policy: session)
-                caller = "arn:aws:sts::\(situation.account):assumed-role/\(situation.name)/s"
+                caller = "arn:aws:sts::\(scenario.account):assumed-role/\(scenario.name)/s"
                 answer = try await service.call(operation, request, as: credentials.signer, token: credentials.token)
             } else {
-                caller = "arn:aws:iam::\(situation.account):user/\(situation.name)"
-                let user = try await service.makeUser(situation.name, policy: situation.policy, boundary: situation.boundary, in: situation.account)
-                if let policy = situation.resourcePolicy { try await service.attach(policy.replacing("USER", with: caller), to: arn) }
+                caller = "arn:aws:iam::\(scenario.account):user/\(scenario.name)"
+                let user = try await service.makeUser(scenario.name, policy: scenario.policy, boundary: scenario.boundary, in: scenario.account)
+                if let policy = scenario.resourcePolicy { try await service.attach(policy.replacing("USER", with: caller), to: arn) }
                 answer = try await service.call(operation, request, as: user)
             }
-            if let reason = situation.refusal {
-                #expect(answer.refusal == .denied(caller, action, on: arn, reason), "\(situation.name)")
+            if let reason = scenario.refusal {
+                #expect(answer.refusal == .denied(caller, action, on: arn, reason), "\(scenario.name)")
             } else {
-                #expect(answer.refusal.type != "AccessDeniedException", "\(situation.name): \(answer.body)")
+                #expect(answer.refusal.type != "AccessDeniedException", "\(scenario.name): \(answer.body)")
             }
         }
     }
 
-    @Test func `operations on nothing in particular ask for their right on everything`() async throws {
+    @Test func `operations without a resource need permission on all resources`() async throws {
         let service = try TestService()
         let arn = try await service.makeSecret("s")
         let operations: [(String, [String: any Sendable])] = [
@@ -122,7 +123,7 @@ struct AccessTests {
         }
     }
 
-    @Test func `the caller's words stand in the refusal, and a managed policy is named`() async throws {
+    @Test func `a refusal quotes the caller's SecretId and names the managed policy`() async throws {
         let service = try TestService()
         try await service.create("s")
         let policy = Document.of(Document.statement("Deny", ["secretsmanager:DescribeSecret"]))

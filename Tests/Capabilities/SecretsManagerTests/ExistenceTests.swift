@@ -3,9 +3,9 @@ import Testing
 
 @testable import APISupport
 
-@Suite("Secrets that somebody may not know of", .timeLimit(.minutes(5)))
+@Suite("Hiding whether a secret exists", .timeLimit(.minutes(5)))
 struct ExistenceTests {
-    /// All keep their callers from both secrets of ``ids``.
+    /// Each policy denies its caller both secrets in ``ids``.
     static let policies = [
         nil, Document.of(Document.statement(on: "arn:aws:secretsmanager:*:*:secret:other-??????")),
         Document.of(Document.statement(), Document.statement("Deny", ["*"], on: "arn:aws:secretsmanager:*:*:secret:??????-??????")),
@@ -15,7 +15,7 @@ struct ExistenceTests {
         Document.of(Document.statement(if: #"{"StringEquals":{"aws:ResourceTag/team":"mine"}}"#)),
     ]
 
-    /// Of a secret that is there and one that is not, with names of one length.
+    /// Pairs of an existing and a missing secret, with names of equal length.
     static let ids = [
         ("hidden", "absent"),
         ("arn:aws:secretsmanager:us-east-1:123456789012:secret:hidden", "arn:aws:secretsmanager:us-east-1:123456789012:secret:absent"),
@@ -23,7 +23,7 @@ struct ExistenceTests {
     ]
 
     @Test(arguments: policies.indices)
-    func `look like missing ones in every operation`(_ number: Int) async throws {
+    func `a forbidden secret looks like a missing one in every operation`(_ number: Int) async throws {
         let service = try TestService()
         _ = try await service.makeSecret("hidden", ["Tags": [["Key": "team", "Value": "theirs"]]])
         let user = try await service.makeUser("u", policy: Self.policies[number])
@@ -44,7 +44,7 @@ struct ExistenceTests {
         #expect(errors[0].split(separator: "hidden") == errors[1].split(separator: "absent"))
     }
 
-    @Test func `are not given away by what their own policy says`() async throws {
+    @Test func `a secret's own policy does not reveal that it exists`() async throws {
         let service = try TestService()
         try await service.create("hidden")
         try await service.attach(Document.of(Document.statement("Deny", principal: #""*""#)), to: "hidden")
@@ -54,7 +54,7 @@ struct ExistenceTests {
         #expect(answers[0].body.split(separator: "hidden") == answers[1].body.split(separator: "absent"))
     }
 
-    @Test func `are those of another account, too, unless it says something`() async throws {
+    @Test func `another account's secrets are hidden by default`() async throws {
         let service = try TestService()
         try await service.makeAccount(TestService.otherAccount)
         try await service.create("hidden")
@@ -66,7 +66,7 @@ struct ExistenceTests {
         }
     }
 
-    @Test func `whoever may see a secret if it is there learns that it is not`() async throws {
+    @Test func `a caller who may access a secret learns that it is missing`() async throws {
         let service = try TestService()
         let user = try await service.makeUser(
             "u", policy: Document.of(Document.statement(on: "arn:aws:secretsmanager:us-east-1:123456789012:secret:absent-??????")))

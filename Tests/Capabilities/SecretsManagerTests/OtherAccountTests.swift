@@ -14,14 +14,14 @@ struct OtherAccountTests {
         user = try await service.makeUser("u", policy: Document.of(Document.statement(["*"])), in: TestService.otherAccount)
     }
 
-    /// A secret that everybody of the other account may use.
+    /// Creates a secret whose policy allows the whole other account.
     private func share(_ name: String, _ more: [String: any Sendable] = [:]) async throws -> String {
         let arn = try await service.makeSecret(name, more)
         try await service.attach(Document.of(Document.statement(principal: #"{"AWS":"arn:aws:iam::210987654321:root"}"#)), to: name)
         return arn
     }
 
-    @Test func `everything but the value works under the default key`() async throws {
+    @Test func `the default key allows everything except access to the value`() async throws {
         let refusal = TestRefusal.request(
             "You can't access a secret from a different AWS account if you encrypt the secret with the default KMS service key.")
         for (number, key) in [nil, "", "alias/aws/secretsmanager"].enumerated() {
@@ -30,7 +30,7 @@ struct OtherAccountTests {
             #expect(try await service.call("GetSecretValue", ["SecretId": arn], as: user).refusal == refusal)
             #expect(try await service.call("PutSecretValue", put, as: user).refusal == refusal)
             #expect(try await service.call("UpdateSecret", put, as: user).refusal == refusal)
-            // Nor do they get to the value by way of another key.
+            // Switching to another key does not give access to the value either.
             let rekey = ["SecretId": arn, "KmsKeyId": "alias/shared", "ClientRequestToken": newToken()]
             #expect(try await service.call("UpdateSecret", rekey, as: user).refusal == refusal)
             let batch = try await service.call("BatchGetSecretValue", ["SecretIdList": [arn]], as: user)
@@ -52,7 +52,7 @@ struct OtherAccountTests {
         }
     }
 
-    @Test func `values under a key of one's own are read and written, and their owner reads them`() async throws {
+    @Test func `values under a customer key can be read and written across accounts`() async throws {
         try await service.makeKey("alias/shared")
         let arn = try await share("s", ["KmsKeyId": "alias/shared"])
         for _ in 0..<3 { #expect(try await service.call("GetSecretValue", ["SecretId": arn], as: user).string("SecretString") == "value") }
@@ -60,12 +60,12 @@ struct OtherAccountTests {
         #expect(try await service.call("PutSecretValue", put, as: user).status == 200)
         #expect(try await service.ok("GetSecretValue", ["SecretId": "s"]).string("SecretString") == "theirs")
         #expect(try await service.call("GetSecretValue", ["SecretId": arn], as: user).string("SecretString") == "theirs")
-        // The key is looked at for each value.
+        // The key is checked on every read.
         try await service.ok("UpdateSecret", ["SecretId": "s", "KmsKeyId": "", "ClientRequestToken": newToken()])
         #expect(try await service.call("GetSecretValue", ["SecretId": arn], as: user).refusal.type == "InvalidRequestException")
     }
 
-    @Test func `names mean secrets of one's own account, and lists have no others`() async throws {
+    @Test func `names and lists refer only to the caller's own account`() async throws {
         _ = try await share("s")
         #expect(try await service.call("DescribeSecret", ["SecretId": "s"], as: user).refusal == .notFound)
         #expect(try await service.call("ListSecrets", [:], as: user).list("SecretList").isEmpty)

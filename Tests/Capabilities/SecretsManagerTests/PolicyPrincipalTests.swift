@@ -21,9 +21,9 @@ struct PolicyPrincipalTests {
         return "{ \"Version\": \"2012-10-17\",\n\t\"Statement\": {\(Document.statement(principal: "{ \"AWS\" : [\(list)] }").dropFirst()) }"
     }
 
-    private var shown: String? { get async throws { try await service.ok("GetResourcePolicy", ["SecretId": "s"]).string("ResourcePolicy") } }
+    private var returnedPolicy: String? { get async throws { try await service.ok("GetResourcePolicy", ["SecretId": "s"]).string("ResourcePolicy") } }
 
-    @Test func `must exist, in whatever account of the cluster`() async throws {
+    @Test func `principals must exist in some account of the cluster`() async throws {
         try await service.makeAccount(TestService.otherAccount)
         let names = ["arn:aws:iam::123456789012:user/u", "arn:aws:iam::210987654321:role/r", "arn:aws:sts::210987654321:assumed-role/r/s"]
         for name in names {
@@ -35,13 +35,13 @@ struct PolicyPrincipalTests {
         try await service.makeRole("r", in: TestService.otherAccount)
         let text = document(names[0], "*", names[1], "123456789012", names[2])
         try await service.attach(text, to: "s")
-        #expect(try await shown == text)
+        #expect(try await returnedPolicy == text)
         let stored = try service.store.policy(
             at: SecretAddress(key: SecretKey(account: try #require(AccountID(TestService.account)), name: try #require(SecretName("s")))))
         #expect(stored?.policy?.contains("user/u") == false && stored?.policy?.contains("role/r\"") == false)
     }
 
-    @Test func `take their right along when they are gone, and nobody of their name has it`() async throws {
+    @Test func `a deleted principal loses access, and a new one of the same name gets none`() async throws {
         let first = try await service.makeUser("u")
         try await service.attach(document("arn:aws:iam::123456789012:user/u"), to: "s")
         #expect(try await service.call("GetSecretValue", ["SecretId": "s"], as: first).status == 200)
@@ -52,23 +52,23 @@ struct PolicyPrincipalTests {
         #expect(try await service.call("GetSecretValue", ["SecretId": "s"], as: first).refusal.type == "UnrecognizedClientException")
         let second = try await service.makeUser("u")
         #expect(try await service.call("GetSecretValue", ["SecretId": "s"], as: second).refusal.type == "AccessDeniedException")
-        // Only the unique id is left, which cannot be put again.
-        let left = try #require(try await shown)
+        // Only the unique ID remains, and a policy that contains it cannot be put again.
+        let left = try #require(try await returnedPolicy)
         #expect(left.contains("\"AIDA") && !left.contains("user/u"))
         #expect(try await service.call("PutResourcePolicy", ["SecretId": "s", "ResourcePolicy": left]).refusal == unsupported)
     }
 
-    @Test func `keep it under another name`() async throws {
+    @Test func `a renamed principal keeps its access`() async throws {
         let user = try await service.makeUser("u")
         try await service.attach(document("arn:aws:iam::123456789012:user/u"), to: "s")
         try await service.changeIdentities { try $0.updateUser("u", newName: "v", newPath: "/p/") }
         #expect(try await service.call("GetSecretValue", ["SecretId": "s"], as: user).status == 200)
-        #expect(try await shown == document("arn:aws:iam::123456789012:user/p/v"))
+        #expect(try await returnedPolicy == document("arn:aws:iam::123456789012:user/p/v"))
     }
 
     // MARK: Lock-out
 
-    @Test func `a document that keeps its author from changing it is reported, not refused`() async throws {
+    @Test func `a policy that locks out its author is reported, not refused`() async throws {
         let user = try await service.makeUser("u", policy: Document.everything)
         let guest = try await service.makeUser("g")
         try await service.attach(Document.of(Document.statement(principal: #"{"AWS":"arn:aws:iam::123456789012:user/g"}"#)), to: "s")
@@ -82,9 +82,9 @@ struct PolicyPrincipalTests {
             #expect(try await service.call("ValidateResourcePolicy", ["SecretId": id, "ResourcePolicy": everybody], as: user).body == lockedOut)
             #expect(try await service.call("ValidateResourcePolicy", ["SecretId": id, "ResourcePolicy": reading], as: user).body == fine)
         }
-        // Who has its right from the secret's policy loses it with that.
+        // A caller whose permission comes from the secret's policy loses it when that policy is replaced.
         #expect(try await service.call("ValidateResourcePolicy", ["SecretId": "s", "ResourcePolicy": reading], as: guest).body == lockedOut)
-        // The root always finds back.
+        // The root can never be locked out.
         #expect(try await service.ok("ValidateResourcePolicy", ["SecretId": "s", "ResourcePolicy": everybody]).body == fine)
         #expect(try await service.call("PutResourcePolicy", ["SecretId": "s", "ResourcePolicy": everybody], as: user).status == 200)
         #expect(

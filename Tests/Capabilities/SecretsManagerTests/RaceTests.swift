@@ -111,7 +111,7 @@ struct RaceTests {
     }
 
     @Test func `a read waits for a barrier that is answered from another thread`() async throws {
-        let holder = Held()
+        let holder = LogHolder()
         let service = try TestService { inner in holder.keep(InterposedLog(inner)) }
         try await service.create("s")
         let interposed = try #require(holder.log.withLock { $0 })
@@ -128,7 +128,7 @@ struct RaceTests {
     }
 
     @Test func `a write needs no barrier where the secret is known`() async throws {
-        let holder = Held()
+        let holder = LogHolder()
         let service = try TestService { inner in holder.keep(InterposedLog(inner)) }
         try await service.create("s")
         let log = try #require(holder.log.withLock { $0 })
@@ -141,7 +141,7 @@ struct RaceTests {
     }
 
     @Test func `a user's new value needs no barrier, and every refusal does`() async throws {
-        let holder = Held()
+        let holder = LogHolder()
         let service = try TestService { inner in holder.keep(InterposedLog(inner)) }
         try await service.create("s")
         let (writer, stranger) = (try await service.makeUser("w", policy: Document.everything), try await service.makeUser("x"))

@@ -7,7 +7,7 @@ struct RefusedOperationsTests {
     static let lambda = "arn:aws:lambda:us-east-1:123456789012:function:f"
     static let replica = "arn:aws:secretsmanager:us-east-1:210987654321:secret:s-abcdef"
 
-    /// An operation, and members that make the call complete.
+    /// Each operation, with the other parameters that it requires.
     static let operations: [(name: String, members: [String: any Sendable])] = [
         ("AssociateCrossAccountReplica", ["CrossAccountReplicaARN": replica]),
         ("DisassociateCrossAccountReplica", ["CrossAccountReplicaARN": replica]),
@@ -91,7 +91,7 @@ struct RefusedOperationsTests {
     ]
 
     @Test(arguments: refusals.indices)
-    func `their own rules come first`(_ row: Int) async throws {
+    func `invalid input gets the operation's own error`(_ row: Int) async throws {
         let (name, members, refusal) = Self.refusals[row]
         let service = try TestService()
         try await service.create("s")
@@ -104,7 +104,7 @@ struct RefusedOperationsTests {
         "arn:aws:s3:us-east-1:123456789012:function:f",
         "arn:aws:lambda:us-east-1:123456789012:layer:f", "arn:aws:lambda:us-east-1:123456789012:function:f g", lambda + ":1:2",
     ])
-    func `a function is named by its ARN`(_ arn: String) async throws {
+    func `a rotation function needs a valid ARN`(_ arn: String) async throws {
         let service = try TestService()
         try await service.create("s")
         #expect(
@@ -113,9 +113,9 @@ struct RefusedOperationsTests {
                     "Invalid rotation Lambda ARN. Ensure the ARN matches format arn:aws:lambda:us-east-1:<account>:function:<functionName>."))
     }
 
-    // MARK: Nothing to end
+    // MARK: Nothing to cancel
 
-    @Test func `what no secret has yet can be ended as with AWS`() async throws {
+    @Test func `cancelling absent rotation or replication behaves as in AWS`() async throws {
         let service = try TestService()
         try await service.create("s")
         let before = try await service.ok("DescribeSecret", ["SecretId": "s"])

@@ -29,7 +29,7 @@ struct ResourcePolicyTests {
         #expect(try await service.ok("GetResourcePolicy", ["SecretId": "s"]).string("ResourcePolicy") == nil)
     }
 
-    @Test func `policies have their refusals`() async throws {
+    @Test func `invalid policy requests are refused`() async throws {
         let service = try TestService()
         try await service.create("s")
         let otherName = TestRefusal.parameter("The only policy name that can be put or deleted is default.")
@@ -67,7 +67,7 @@ struct ResourcePolicyTests {
     ]
 
     @Test(arguments: refusedDocuments.indices)
-    func `a document is refused alike when it is put and when it is validated, and what was there stays`(_ row: Int) async throws {
+    func `put and validate refuse the same documents, and keep the stored policy`(_ row: Int) async throws {
         let (document, refusal) = Self.refusedDocuments[row]
         let service = try TestService()
         try await service.create("s")
@@ -109,15 +109,15 @@ struct ResourcePolicyTests {
         }
     }
 
-    // MARK: Form
+    // MARK: Building documents
 
-    /// The members of a good statement, for changing one at a time.
-    static let good = [
+    /// The fields of a valid statement, which tests override one at a time.
+    static let validStatement = [
         "Effect": #""Allow""#, "Principal": #"{"AWS":"123456789012"}"#, "Action": #""secretsmanager:GetSecretValue""#, "Resource": #""*""#,
     ]
 
     static func document(_ changes: [String: String?], version: String? = #""2012-10-17""#) -> String {
-        var members = good
+        var members = validStatement
         for (name, value) in changes { members[name] = value }
         let statement = members.sorted { $0.key < $1.key }.map { "\"\($0.key)\":\($0.value)" }.joined(separator: ",")
         return "{\(version.map { "\"Version\":\($0)," } ?? "")\"Statement\":[{\(statement)}]}"

@@ -5,7 +5,7 @@ import Testing
 @testable import SignIn
 @testable import State
 
-@Suite("What a provider's claims say about a person")
+@Suite("Mapping provider claims to a person")
 struct PersonTests {
     private var settings = SignInSettings(issuer: "https://login.example.org", clientId: "conclave", publicUrl: "https://conclave.example.org")
 
@@ -14,7 +14,7 @@ struct PersonTests {
         return try Person(token: token, userinfo: userinfo, settings: settings, at: Timestamp(millisecondsSince1970: 1_000))
     }
 
-    @Test("an address counts only if the same answer calls it verified")
+    @Test("an email address counts only if the same response marks it verified")
     func email() throws {
         let verified = try person(["email": .one("Alice@Example.org"), "email_verified": .one("true")])
         #expect(verified.name == "alice@example.org" && verified.claims["domain"] == .one("example.org"))
@@ -26,7 +26,7 @@ struct PersonTests {
         }
     }
 
-    @Test("a private Google account has no domain, and no address of a company")
+    @Test("a personal Google account has no domain and no company email address")
     mutating func google() throws {
         settings.issuer = "https://accounts.google.com"
         let claims: [String: Claims.Value] = ["email": .one("alice@example.org"), "email_verified": .one("true")]
@@ -62,7 +62,7 @@ struct PersonTests {
         #expect(try person(["sub": .one(String(repeating: "x", count: 200))]).name.count == 64)
     }
 
-    @Test("a person reads back as written")
+    @Test("a person round-trips through the encoding")
     func coding() throws {
         let person = try person(["groups": .list(["a", "b"]), "nonce": .one("n"), "team": .one("x")])
         var bytes: [UInt8] = []

@@ -12,7 +12,7 @@ struct SignInStateTests {
 
     init() throws {
         fixture = try StoreFixture()
-        #expect(try apply(.configure(StoredSettings(settings: settings))) == .done)
+        #expect(try apply(.configure(StoredSignInSettings(settings: settings))) == .done)
     }
 
     private func apply(_ command: SignInCommand) throws -> Outcome { try fixture.apply(Command(command)) }
@@ -22,7 +22,7 @@ struct SignInStateTests {
         return SignInSession(
             person: try Person(token: token, settings: settings, at: fixture.now),
             role: SignInRole(account: account, id: "AROA", name: "r", arn: "arn:aws:iam::123456789012:role/r"), client: "console",
-            address: nil, keyNumber: 1, binding: nil, startedAt: fixture.now, endsAt: fixture.now.adding(milliseconds: SignInDesk.codeMilliseconds))
+            address: nil, keyNumber: 1, binding: nil, startedAt: fixture.now, endsAt: fixture.now.adding(milliseconds: SignInService.codeMilliseconds))
     }
 
     @discardableResult
@@ -34,7 +34,7 @@ struct SignInStateTests {
 
     private func subjects() throws -> [String] { try fixture.store.signIns(at: fixture.now) { _ in true }.map(\.person.subject).sorted() }
 
-    @Test("a code begins one session, for the role that was decided about, and only in time")
+    @Test("a code starts one session, only for the authorized role and before it expires")
     func codes() throws {
         let (session, late) = (try offer("a"), try offer("b"))
         #expect(try apply(.offer(session)) == .done && apply(.offer(session)) == .done && apply(.offer(late)) == .done)
@@ -48,7 +48,7 @@ struct SignInStateTests {
         #expect(try subjects() == ["a"])
     }
 
-    @Test("ending a person covers former addresses, and a choice of a role that is under way")
+    @Test("signing out a person covers former email addresses and pending role choices")
     func ending() throws {
         try begin("a", email: "former@example.org")
         try begin("a")
@@ -61,16 +61,16 @@ struct SignInStateTests {
         #expect(try subjects() == ["a", "b"])
     }
 
-    @Test("an account ends a person's sessions and choices in its own roles only")
+    @Test("an account can end a person's sessions and choices only for its own roles")
     func endingInAccount() throws {
         let other = try #require(AccountID("210987654321"))
-        let (own, abroad) = (try begin("a"), try offer("a", in: other))
+        let (own, foreign) = (try begin("a"), try offer("a", in: other))
         try begin("b")
-        #expect(try apply(.offer(abroad)) == .done && apply(.begin(abroad.id, role: "AROA", binding: "key")) == .done)
-        let choosingAbroad = try offer("a", in: other)
+        #expect(try apply(.offer(foreign)) == .done && apply(.begin(foreign.id, role: "AROA", binding: "key")) == .done)
+        let foreignChoice = try offer("a", in: other)
         #expect(try apply(.endInAccount(own.person.sessionPrefix)) == .done)
         #expect(try subjects() == ["a", "b"] && fixture.store.signIn(own.id) == nil)
-        #expect(try apply(.offer(own)) == .failed(.accessChanged) && apply(.offer(choosingAbroad)) == .done)
+        #expect(try apply(.offer(own)) == .failed(.accessChanged) && apply(.offer(foreignChoice)) == .done)
         try begin("a")
         #expect(try subjects() == ["a", "a", "b"])
     }
@@ -82,10 +82,10 @@ struct SignInStateTests {
         #expect(try subjects().count == Transition.signInsPerPersonMax && fixture.store.signIn(first.id) == nil)
     }
 
-    @Test("another client ends all sessions, and other settings end none")
+    @Test("changing the client ID ends all sessions, and other settings end none")
     func reconfiguring() throws {
         try begin("a")
-        var stored = StoredSettings(settings: settings)
+        var stored = StoredSignInSettings(settings: settings)
         stored.settings.asksUserinfo = true
         #expect(try apply(.configure(stored)) == .done && subjects() == ["a"])
         let choosing = try offer("b")
@@ -96,23 +96,23 @@ struct SignInStateTests {
 
     @Test("a sweep removes only what has expired")
     func sweeping() throws {
-        let keys = [SignInKey.settings, SignInKey.sessions + (try begin("a").id), SignInKey.ending(of: "bob")]
+        let keys = [SignInKey.settings, SignInKey.sessions + (try begin("a").id), SignInKey.lastEnded(of: "bob")]
         #expect(try apply(.endPerson("bob")) == .done && apply(.sweep(keys)) == .done && fixture.rowCount("signIn") == 3)
         fixture.now = fixture.now.adding(days: 1)
         #expect(try apply(.sweep(keys)) == .done && fixture.rowCount("signIn") == 1 && fixture.store.signInSettings() == settings)
     }
 
-    @Test("the revocation of a console session reaches no other, and stays until the session would have ended")
+    @Test("revoking a console session affects no other, and lasts until it would have expired")
     func revoking() throws {
         func caller(_ id: String, openedWith key: String) -> Principal {
-            var session = Session(.root, name: Session.signInName, issuedAt: 0, expiresAt: 1)
+            var session = Session(.root, name: Session.consoleSessionName, issuedAt: 0, expiresAt: 1)
             session.key = Session.LongTermKey(id: key, account: StoreFixture.account.description)
             return Principal(.session(session), in: StoreFixture.account.description, accessKeyID: id, partition: "aws")
         }
         let (own, sibling, other) = (caller("1", openedWith: "a"), caller("2", openedWith: "a"), caller("3", openedWith: "b"))
         let (key, store) = (SignInKey.revocation(of: own), fixture.store)
         #expect(try apply(.revokeConsoleSession(key, until: fixture.now.adding(days: 1))) == .done)
-        #expect(try [sibling, other].map { try store.revokedConsoleSessionCount(beside: $0) } == [1, 0])
+        #expect(try [sibling, other].map { try store.revokedConsoleSessionCount(forAccessKeyOf: $0) } == [1, 0])
         fixture.now = fixture.now.adding(days: 1)
         #expect(try apply(.sweep([key])) == .done)
         #expect(try [own, sibling, other].map { try store.isRevoked(consoleSession: $0) } == [true, false, false])
@@ -120,7 +120,7 @@ struct SignInStateTests {
         #expect(try apply(.sweep([key])) == .done && !store.isRevoked(consoleSession: own))
     }
 
-    @Test("a restored state has the settings, no session, and opens no message of the original")
+    @Test("a restored state keeps the settings, but no sessions or sealed messages")
     func restoring() throws {
         try begin("a")
         let (seal, expiry) = (SignInSeal(store: fixture.store), fixture.now.adding(days: 1))
@@ -131,7 +131,7 @@ struct SignInStateTests {
         #expect(try fixture.rowCount("signIn") == 1 && seal.open(sealed, for: "code", at: fixture.now) == nil)
     }
 
-    @Test("the bytes of the commands")
+    @Test("commands have a stable encoding")
     func format() throws {
         func bytes(_ command: SignInCommand) -> [UInt8] {
             var bytes: [UInt8] = []
@@ -142,7 +142,7 @@ struct SignInStateTests {
         #expect(bytes(.end([7])) == [34, 4, 1, 7] && bytes(.endPerson("a")) == [34, 5, 1, 97] && bytes(.sweep([[7]])) == [34, 6, 1, 1, 7])
         let revocation = SignInCommand.revokeConsoleSession([7], until: fixture.now)
         #expect(bytes(revocation).starts(with: [34, 7, 1, 7]) && bytes(.endInAccount([7])) == [34, 8, 1, 7])
-        for command in [SignInCommand.configure(StoredSettings(settings: settings, wrappedSecret: [9])), .offer(try offer("a")), revocation] {
+        for command in [SignInCommand.configure(StoredSignInSettings(settings: settings, wrappedSecret: [9])), .offer(try offer("a")), revocation] {
             let mutation = Mutation.fixed(Command(command))
             let encoded = mutation.encode()
             #expect(try Mutation(decoding: encoded.span.bytes).command == mutation.command)

@@ -1,4 +1,4 @@
-"""The audit trail as an operator meets it, and places to forward it to."""
+"""Helpers that read the audit trail as an operator does, and a sink to forward it to."""
 from __future__ import annotations
 
 import json
@@ -24,6 +24,7 @@ def run(node: Node, *arguments: object) -> subprocess.CompletedProcess:
     return conclave(*arguments, "--data-dir", node.data, "--format", "json")
 
 
+# Runs a command, asserts success, and parses each line of its output as JSON.
 def told(node: Node, *arguments: object) -> list[dict]:
     done = run(node, *arguments)
     assert done.returncode == 0, done.stdout + done.stderr
@@ -34,6 +35,7 @@ def records(node: Node, *options: object) -> list[dict]:
     return told(node, "audit", "export", *options)
 
 
+# Waits until the trail has records of `action`, and returns them.
 def awaited(node: Node, action: str, *options: object) -> list[dict]:
     return wait_for(lambda: records(node, "--action", action, *options), 60, f"a record of {action}", every=0.3)
 
@@ -54,7 +56,7 @@ def wait_until_anchored(node: Node) -> None:
 
 
 class Receiver(socketserver.ThreadingTCPServer):
-    """An HTTP sink and a syslog server on one port. It hangs until it is `willing`."""
+    """An HTTP sink and a syslog server on one port. Connections hang until the event `willing` is set."""
 
     daemon_threads = True
 
@@ -75,9 +77,9 @@ class Receiver(socketserver.ThreadingTCPServer):
                 line, headers = stream.readline(), parse_headers(stream)
                 body = stream.read(int(headers["content-length"]))
                 self.refusals -= 1
-                is_taken = self.refusals < 0 and line.startswith(b"POST /in ") and headers["authorization"] == "Bearer word"
-                self.posted += map(json.loads, body.splitlines() if is_taken else [])
-                connection.sendall(b"HTTP/1.1 %d -\r\ncontent-length: 0\r\n\r\n" % (200 if is_taken else 503))
+                is_accepted = self.refusals < 0 and line.startswith(b"POST /in ") and headers["authorization"] == "Bearer word"
+                self.posted += map(json.loads, body.splitlines() if is_accepted else [])
+                connection.sendall(b"HTTP/1.1 %d -\r\ncontent-length: 0\r\n\r\n" % (200 if is_accepted else 503))
                 return
             rest = stream.read()
             while rest:

@@ -1,4 +1,4 @@
-"""Certificates of an operator's own, made with OpenSSL's program."""
+"""Operator-supplied certificates, generated with the `openssl` command."""
 from __future__ import annotations
 
 import subprocess
@@ -11,7 +11,7 @@ def openssl(*arguments: object) -> None:
 
 
 class Authority:
-    """Signs server certificates for 127.0.0.1; its own certificate is `file`."""
+    """A CA that signs server certificates, by default for 127.0.0.1. Its own certificate is in `file`."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
@@ -23,7 +23,9 @@ class Authority:
     def issue(
         self, name: str = "server", key: Sequence[str] = ("ec", "-pkeyopt", "ec_paramgen_curve:P-256"), hosts: str = "IP:127.0.0.1,DNS:localhost"
     ) -> tuple[Path, Path]:
-        """Certificate and key, each in a file; `key`: what `openssl req -newkey` takes."""
+        """Returns the paths of a new certificate and its private key. `key` holds the arguments of `openssl req
+        -newkey`.
+        """
         certificate, private, request, extensions = (self.folder / f"{name}.{end}" for end in ("pem", "key", "csr", "ext"))
         extensions.write_text(f"subjectAltName={hosts}\nsubjectKeyIdentifier=hash\nauthorityKeyIdentifier=keyid\n")
         openssl("req", "-new", "-newkey", *key, "-nodes", "-subj", f"/CN={name}", "-keyout", private, "-out", request)

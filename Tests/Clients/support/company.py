@@ -1,4 +1,4 @@
-"""A company's network: its chain of authorities, its proxy, and addresses that are not loopback."""
+"""Simulates a corporate network: a CA chain, an HTTP proxy, and a non-loopback address."""
 from __future__ import annotations
 
 import ctypes
@@ -22,7 +22,7 @@ CLONE_NEWNET = 0x40000000
 def certify(
     folder: Path, name: str, issuer: Path | None = None, *, hosts: Sequence[str] = (), curve: str = "P-256", usage: str = "serverAuth",
 ) -> Path:
-    """NAME.pem, with NAME.key beside it: an authority, or with `hosts` a leaf."""
+    """Creates NAME.pem and NAME.key: a CA certificate, or a leaf certificate if `hosts` is given."""
     file = folder / f"{name}.pem"
     names = ",".join(f"{'IP' if host[0].isdigit() else 'DNS'}:{host}" for host in hosts)
     extensions = ["basicConstraints=CA:false", f"subjectAltName={names}", f"extendedKeyUsage={usage}"] if hosts else ["basicConstraints=CA:true"]
@@ -42,14 +42,17 @@ def free_port() -> int:
     return free_ports(1)[0]
 
 
-def listens(port: int) -> bool:
+def is_listening(port: int) -> bool:
     with socket.socket() as probe:
         return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
 @contextmanager
-def own_network() -> Iterator[None]:
-    """This thread, and what it starts, is in a network namespace with loopback and ADDRESS. Nothing leads out, not even to DNS."""
+def isolated_network() -> Iterator[None]:
+    """Moves this thread, and whatever it starts, into a network namespace with only loopback and ADDRESS.
+
+    The namespace has no outside access, not even to DNS.
+    """
     libc = ctypes.CDLL(None)
     with open("/proc/thread-self/ns/net") as before:
         if libc.unshare(CLONE_NEWNET) != 0:
@@ -80,7 +83,7 @@ def tinyproxy(command: Sequence[object], folder: Path, *settings: str) -> Iterat
     file.write_text("\n".join([f"Port {proxy.port}", "Listen 127.0.0.1", "Timeout 120", f'LogFile "{proxy.log}"', "LogLevel Connect", *settings, ""]))
     with subprocess.Popen([*map(str, command), "-d", "-c", file], stdin=subprocess.DEVNULL) as process:
         try:
-            wait_for(lambda: listens(proxy.port), 30, "tinyproxy")
+            wait_for(lambda: is_listening(proxy.port), 30, "tinyproxy")
             yield proxy
         finally:
             process.kill()

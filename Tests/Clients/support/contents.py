@@ -1,14 +1,14 @@
-"""Everything that clients can learn of a node's secrets, to be compared."""
+"""Reads everything that clients can see of a node's secrets, for comparison."""
 from __future__ import annotations
 
 import base64
 from typing import Any
 
 
-def everything(client: Any) -> dict:
-    """Every secret with its description, versions, policy and values."""
+def all_secrets(client: Any) -> dict:
+    """Returns every secret with its description, versions, policy and values."""
 
-    def of(secret: str) -> dict:
+    def details(secret: str) -> dict:
         description = client.describe_secret(SecretId=secret)
         versions = client.list_secret_version_ids(SecretId=secret, IncludeDeprecated=True)["Versions"]
         found = {
@@ -22,15 +22,15 @@ def everything(client: Any) -> dict:
         return found
 
     pages = client.get_paginator("list_secrets").paginate(IncludePlannedDeletion=True)
-    return {secret["Name"]: of(secret["ARN"]) for page in pages for secret in page["SecretList"] if not secret["Name"].startswith("noise/")}
+    return {secret["Name"]: details(secret["ARN"]) for page in pages for secret in page["SecretList"] if not secret["Name"].startswith("noise/")}
 
 
-def plain(value: Any) -> Any:
-    """The same as JSON has it."""
+def as_json(value: Any) -> Any:
+    """Converts a value to JSON types: tuples to lists, bytes to base64, and dates to timestamps."""
     if isinstance(value, dict):
-        return {name: plain(member) for name, member in value.items()}
+        return {name: as_json(member) for name, member in value.items()}
     if isinstance(value, (list, tuple)):
-        return [plain(item) for item in value]
+        return [as_json(item) for item in value]
     if isinstance(value, bytes):
         return base64.b64encode(value).decode()
     return value.timestamp() if hasattr(value, "timestamp") else value

@@ -1,4 +1,4 @@
-"""A snapshot of a cluster with its seal key, the clusters that are restored from it, and the sessions that its keys can make."""
+"""A cluster's snapshot with its seal key, clusters restored from it, and sessions created with its keys."""
 from __future__ import annotations
 
 import base64
@@ -14,18 +14,18 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from harness.network import free_ports
 from support.identities import as_somebody
-from support.identity_provider import encoded
+from support.identity_provider import base64url
 from support.keyring import FINGERPRINT, Keys, derive, fields
 from support.node import Node, plain_environment
-from support.seals import said
+from support.seals import stdout_of
 
-# The kind of value that a fingerprint names.
+# The value type in a fingerprint's context.
 BINARY = 2
 
 
 def operate(node: Node, *arguments: object) -> str:
-    """A command of the node's own release."""
-    return said(run(node, *arguments))
+    """Runs a command with the node's own executable. Asserts success and returns the output."""
+    return stdout_of(run(node, *arguments))
 
 
 def run(node: Node, *arguments: object) -> subprocess.CompletedProcess:
@@ -34,7 +34,7 @@ def run(node: Node, *arguments: object) -> subprocess.CompletedProcess:
 
 
 def is_accepted(node: Node, credentials: dict) -> bool:
-    """Whether the node takes a session for one of its own."""
+    """Whether the node accepts the session's credentials."""
     try:
         as_somebody(node, credentials).list_secrets()
         return True
@@ -49,7 +49,7 @@ def replace_seal(node: Node, file: Path) -> None:
 
 
 class OldSnapshot:
-    """Saves one now, and keeps the seal key beside it. `keys` are those of its keyring."""
+    """Saves a snapshot now, along with a copy of the seal key. `keys` holds the keys of the keyring at that time."""
 
     def __init__(self, node: Node, directory: Path) -> None:
         directory.mkdir()
@@ -58,14 +58,14 @@ class OldSnapshot:
         self.seal_key = shutil.copy(node.data / "seal.key", directory)
         self.keys = Keys(node.data)
         self.copies: list[Node] = []
-        self.restore_said = ""
+        self.restore_output = ""
 
     def restore(self, binary: str | None = None, *options: str) -> Node:
-        """A new cluster of one node, not started."""
+        """Restores the snapshot into a new one-node cluster, without starting it."""
         copy = Node(self.directory / f"copy-{len(self.copies)}", binary=binary, options=options, peer_address=f"127.0.0.1:{free_ports(1)[0]}")
         copy.secret_access_key = self.original.secret_access_key
         self.copies.append(copy)
-        self.restore_said = operate(
+        self.restore_output = operate(
             copy, "operator", "snapshot", "restore", self.file, "--seal-key-file", self.seal_key, "--peer-listen", copy.peer_address)
         shutil.copy(self.seal_key, copy.data)
         return copy
@@ -77,19 +77,20 @@ class OldSnapshot:
             copy.end()
 
     def root_session(self, issued_at: float, expires_at: float, key_number: int = 1) -> dict:
-        """Credentials under the cluster's first session key, made without the program."""
+        """Builds root credentials under the cluster's first session key, independently of Conclave's code."""
         node, cluster, key_id = self.original, self.keys.cluster, "ASIA" + base64.b32encode(os.urandom(10)).decode()
         purpose = fields(cluster, "fingerprint", FINGERPRINT, "", "", "conclave/session-token/1", BINARY.to_bytes(8, "big"))
         master = hmac.digest(self.keys.held[FINGERPRINT], b"conclave-aad-v1" + purpose + b"SessionToken", "sha256")
         salt, nonce = os.urandom(16), os.urandom(12)
-        # The root, no name, the two times, and seven members that are empty.
-        claims = short(key_id, node.account) + b"\2\0" + struct.pack(">qq", int(issued_at), int(expires_at)) + bytes(7)
-        sealed = AESGCM(derive(master, "session-token", salt)).encrypt(nonce, claims, short("conclave/v1/session-token", cluster, node.region))
+        # The claims: the root principal, an empty name, the issue and expiry times, and seven empty fields.
+        claims = prefixed(key_id, node.account) + b"\2\0" + struct.pack(">qq", int(issued_at), int(expires_at)) + bytes(7)
+        sealed = AESGCM(derive(master, "session-token", salt)).encrypt(nonce, claims, prefixed("conclave/v1/session-token", cluster, node.region))
         return {
             "AccessKeyId": key_id, "SecretAccessKey": base64.b64encode(derive(master, "session-secret", salt)[:30]).decode(),
-            "SessionToken": encoded(struct.pack(">BI", 1, key_number) + salt + nonce + sealed),
+            "SessionToken": base64url(struct.pack(">BI", 1, key_number) + salt + nonce + sealed),
         }
 
 
-def short(*texts: str) -> bytes:
+# Concatenates the texts, each prefixed with its length as one byte.
+def prefixed(*texts: str) -> bytes:
     return b"".join(bytes([len(text)]) + text.encode() for text in texts)

@@ -1,4 +1,6 @@
-"""What one call costs a node while another client reads: measured in memory, and in processor time beside that of fixed work."""
+"""Measures what one call costs a node while another client reads: memory, and CPU time relative to a calibration
+workload.
+"""
 from __future__ import annotations
 
 import resource
@@ -19,12 +21,13 @@ from support.signing import SignedRequest, Signer
 from support.wire import Answer
 
 MIB = 1 << 20
-# "About 50 ms", with room for a machine whose caches are shared. A debug build is that much slower.
+# The limit of "about 50 ms", with headroom for machines with shared CPU caches. A debug build is 30 times slower.
 HOLD_SECONDS = 0.075 * (30 if "debug" in Path(executable()).parts else 1)
 CALL_BYTES = 100 * MIB
-# Fixed work: so many TLS handshakes take an event loop this long on the machine that HOLD_SECONDS is for.
-HANDSHAKES, FIXED_SECONDS = 20, 0.07
-# A slower machine gets more time, up to this factor. Beyond it, the fixed work may itself have become slow.
+# The calibration workload: this many TLS handshakes take an event loop this long on the machine that HOLD_SECONDS is
+# set for.
+HANDSHAKES, CALIBRATION_SECONDS = 20, 0.07
+# A slower machine gets more time, up to this factor. Beyond that, the calibration workload itself may have regressed.
 SLOWNESS_MAX = 2.5
 
 
@@ -34,7 +37,7 @@ def model(service: str) -> Any:
 
 
 def request(node: Node, key: dict, service: str, operation: str, members: dict) -> SignedRequest:
-    """As botocore sends it, without its checks of the parameters."""
+    """Serializes and signs a request as botocore does, but without parameter validation."""
     description = model(service).operation_model(operation)
     parts = create_serializer(model(service).protocol, include_validation=False).serialize_to_request(members, description)
     prepare_request_dict(parts, node.endpoint)
@@ -51,18 +54,19 @@ def signer(node: Node, key: dict, service: str) -> Signer:
 
 
 def start_capped(node: Node) -> Node:
-    """With 1 GiB of memory, and one event loop: whoever holds it holds everybody."""
+    """Starts the node with 1 GiB of memory and one event loop, so that a call that blocks the loop blocks every client.
+    """
     return node.start(options=("--event-loops", "1"), preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_DATA, (1 << 30, 1 << 30)))
 
 
 @dataclass
 class Cost:
     answer: Answer
-    #: The most processor time that one event loop spent between two reads of the other client.
+    # The most CPU time that one event loop spent between two reads by the other client.
     hold_seconds: float
-    #: The most that the node's memory had grown at one of those reads.
+    # The node's largest memory growth, sampled at each of those reads.
     byte_count: int
-    #: How many times as long as usual the fixed work took right after the call.
+    # How many times longer than usual the calibration workload took right after the call.
     slowness: float = 1
 
     @property
@@ -75,7 +79,8 @@ class Cost:
 
 
 class Meter:
-    """Sends calls piece by piece, and reads a secret on another connection after each piece and until the answer is there."""
+    """Sends a call in chunks, and reads a secret on another connection after each chunk and until the answer arrives.
+    """
 
     def __init__(self, node: Node) -> None:
         self.node, self._secret, self._value = node, new_name(), new_value()
@@ -87,8 +92,10 @@ class Meter:
     def _seconds(self) -> list[float]:
         return [int(loop.read_text().split()[0]) / 1e9 for loop in self._loops]
 
-    def _fixed_seconds(self) -> float:
-        """Handshakes are mostly OpenSSL's work: neither a node's settings nor our code change their cost much."""
+    def _calibration_seconds(self) -> float:
+        """Times TLS handshakes. They are mostly OpenSSL's work, so node settings and Conclave's code barely affect
+        their cost.
+        """
         context, before = self.node.tls_context(), self._seconds()
         for _ in range(HANDSHAKES):
             self.node.connect(context=context).close()
@@ -97,7 +104,7 @@ class Meter:
     def _once(self, call: SignedRequest) -> Cost:
         data = memoryview(call.render())
         with self.node.connect(timeout=120) as connection:
-            # After this, TLS has nothing more to say: what arrives is the answer.
+            # This exchange consumes the remaining TLS messages, so that a readable socket means the answer has arrived.
             connection.exchange(self.node.sign("GetRandomPassword", {}).render())
             seconds, memory = self._seconds(), self.node.memory()
             hold, grown, is_answered = 0.0, 0, False
@@ -112,11 +119,15 @@ class Meter:
             return Cost(connection.read_answer(), hold, grown)
 
     def cost(self, make: Callable[[], SignedRequest]) -> Cost:
-        """When this process is kept waiting, several short turns of a loop count as one. That only adds, so the best of some tries counts."""
+        """Measures up to four times, and returns the first result within the limits, or else the last.
+
+        If this process is descheduled, several short event loop iterations count as one, which can only inflate the
+        result.
+        """
         for _ in range(4):
             cost = self._once(make())
             if cost.hold_seconds > HOLD_SECONDS:
-                cost.slowness = min(max(self._fixed_seconds() / FIXED_SECONDS, 1), SLOWNESS_MAX)
+                cost.slowness = min(max(self._calibration_seconds() / CALIBRATION_SECONDS, 1), SLOWNESS_MAX)
             if cost.is_within_limits:
                 break
         return cost

@@ -1,4 +1,4 @@
-"""A state with rights that rest on single rows, and ways to damage it."""
+"""A state in which single rows decide access, and ways to damage it."""
 from __future__ import annotations
 
 import json
@@ -13,19 +13,19 @@ from support.wire import Closed
 
 VALUE = "what only the root may read"
 OTHERS = 40
-# Each is allowed to read every secret, and then refused "guarded" by another kind of row.
+# Each of these users may read every secret, but is denied the secret "guarded" by a different kind of row.
 DENIED = ("by-resource", "by-group", "by-managed", "by-boundary")
 
 
 @dataclass
 class Guarded:
     root: Signer
-    # By the user's name.
+    # Keyed by user name.
     denied: dict[str, Signer]
     reader: Signer
 
     def answer(self, node: Node, signer: Signer, name: str = "guarded") -> str:
-        """The value, the error's name, "503", or "down"."""
+        """Reads the secret. Returns its value, the error code, "503", or "down"."""
         try:
             with node.connect() as connection:
                 answer = connection.exchange(node.sign("GetSecretValue", {"SecretId": name}, by=signer).render())
@@ -34,7 +34,7 @@ class Guarded:
         return "503" if answer.status == 503 else answer.json.get("SecretString") or answer.json["__type"]
 
     def check(self, node: Node) -> None:
-        """Every answer is right."""
+        """Asserts that every user is allowed or denied correctly, and that all secrets are listed."""
         assert {user: self.answer(node, signer) for user, signer in self.denied.items()} == dict.fromkeys(DENIED, "AccessDeniedException")
         assert [self.answer(node, signer) for signer in (self.root, self.reader)] == [VALUE, VALUE]
         assert len(node.client().list_secrets(MaxResults=100)["SecretList"]) >= OTHERS + 1
@@ -68,8 +68,8 @@ def fill(node: Node) -> Guarded:
     return Guarded(node.signer, signers, reader)
 
 
-def lift_the_deny(node: Node) -> None:
-    """One flipped bit, after which LMDB finds no policy for "guarded"."""
+def hide_resource_policy(node: Node) -> None:
+    """Flips one bit in a key, so that LMDB no longer finds the resource policy of "guarded"."""
     file = StateFile(node.data)
     file.flip_key(file.row("policies"), 7)
 

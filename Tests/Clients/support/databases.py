@@ -1,4 +1,4 @@
-"""Real database servers on the loopback, each in a folder of its own, with TLS and a log of every statement."""
+"""Real database servers on loopback, each in its own folder, with TLS and a log of every statement."""
 from __future__ import annotations
 
 import os
@@ -24,19 +24,19 @@ from support.programs import conda, system_program
 from support.waiting import wait_for
 
 START_SECONDS = 90
-# Neither server runs as root.
+# Neither server can run as root.
 AS_USER: dict = {"user": "nobody", "group": "nogroup", "extra_groups": []} if os.geteuid() == 0 else {}
 ERRORS = (pgdb.Error, pymysql.Error)
 
 
 class Login(dict):
-    """A secret's JSON, which a failing test prints without its password."""
+    """A database secret's JSON. Its repr hides the password, so that a failing test does not print it."""
 
     def __repr__(self) -> str:
         return repr({**self, "password": "..."})
 
     def but(self, **changes: Any) -> Login:
-        """None takes a member away."""
+        """Returns a copy with these changes. A value of None removes the member."""
         return Login({key: value for key, value in {**self, **changes}.items() if value is not None})
 
 
@@ -46,11 +46,14 @@ def program(name: str) -> str:
 
 
 class Database(ABC):
-    """Has a database `shop` with a table `orders`, and an administrator who is no superuser and has what docs/use/databases.md asks for."""
+    """A server with a database `shop`, a table `orders`, and an administrator.
 
-    name: str  # in the name of a test
-    engine: str  # in a secret
-    kind: str  # in the name of a ready-made function
+    The administrator is not a superuser, and has the privileges that docs/use/databases.md requires.
+    """
+
+    name: str  # used in test IDs
+    engine: str  # the `engine` member of a secret
+    kind: str  # used in the name of the built-in rotation function
     stop_signal: int
 
     def __init__(self, folder: Path) -> None:
@@ -72,7 +75,7 @@ class Database(ABC):
 
     @abstractmethod
     def connect(self, login: dict | None) -> Any:
-        """None: as the superuser, through the socket in the server's folder."""
+        """Connects with `login`, or, if it is None, as the superuser through the socket in the server's folder."""
 
     @abstractmethod
     def add(self, login: Login) -> None: ...
@@ -81,7 +84,7 @@ class Database(ABC):
         return Login(engine=self.engine, host="127.0.0.1", port=self.port, dbname="shop", username=user, password=new_value(), ssl=True)
 
     def new_user(self, ending: str = "") -> Login:
-        """One who may read the orders."""
+        """Creates a user who may read the table `orders`."""
         login = self.login(f"u{secrets.token_hex(4)}{ending}")
         self.add(login)
         return login
@@ -90,7 +93,7 @@ class Database(ABC):
         self.sql(f"ALTER USER {login['username']} {'PASSWORD' if self.kind == 'postgresql' else 'IDENTIFIED BY'} '{login['password']}'")
 
     def sql(self, *statements: str, login: dict | None = None) -> list:
-        """The rows of the last one."""
+        """Runs the statements and returns the rows of the last one."""
         with closing(self.connect(login)) as connection:
             cursor = connection.cursor()
             for statement in statements:
@@ -98,11 +101,12 @@ class Database(ABC):
             return [tuple(row) for row in cursor.fetchall()] if cursor.description else []
 
     def accepts(self, login: dict) -> bool:
-        """Whether a new login works. Who is let in must be able to read the orders."""
+        """Whether a new connection with this login succeeds. A user who can log in must also be able to read `orders`.
+        """
         try:
             return self.sql("SELECT item FROM orders", login=login) == [("tea",)]
         except ERRORS as error:
-            # 1524: for a name that it does not know, MySQL picks a plugin at random, perhaps one that is not loaded.
+            # Error 1524: for an unknown user, MySQL picks a random authentication plugin, which may not be loaded.
             if "password authentication failed" in str(error) or error.args[0] in (1045, 1698, 1524):
                 return False
             raise
@@ -140,7 +144,7 @@ class Database(ABC):
 
     @contextmanager
     def down(self) -> Iterator[None]:
-        """Afterwards it runs as usual, also if the test has started it otherwise."""
+        """Stops the server. On exit, restarts it with the usual settings, even if the test started it with others."""
         self.stop()
         try:
             yield
@@ -158,7 +162,7 @@ class PostgreSQL(Database):
 
     def set_up(self) -> None:
         self.initialise(self.program("initdb"), "--no-sync", "--username=postgres", "--encoding=UTF8", "--auth=trust", self.data)
-        # Only in `dev` does an MD5 hash let a user in.
+        # Only the database `dev` accepts MD5 password hashes.
         self.sql("CREATE DATABASE shop", "CREATE DATABASE dev")
         self._own_database = "shop"
         self.sql("CREATE TABLE orders AS SELECT 'tea' AS item", f"CREATE ROLE keeper LOGIN CREATEROLE PASSWORD '{self.administrator['password']}'")
@@ -227,7 +231,7 @@ class MariaDB(Database):
 
 
 class MySQL(MariaDB):
-    """Debian has none. CONCLAVE_MYSQLD names another server than conda-forge's."""
+    """MySQL from conda-forge, since Debian has no package. Set CONCLAVE_MYSQLD to use a different server."""
 
     engine = name = "mysql"
 
@@ -249,7 +253,7 @@ class PostgreSQL18(PostgreSQL):
 
 
 def servers(*chosen: type[Database]) -> list:
-    """For a fixture's `params`."""
+    """Returns the servers as `params` for a fixture."""
     real = {MySQL: [pytest.mark.real], PostgreSQL18: [pytest.mark.real]}
     return [pytest.param(server, id=server.name, marks=real.get(server, [])) for server in chosen]
 
@@ -259,7 +263,7 @@ SERVERS = servers(PostgreSQL, MariaDB, PostgreSQL18, MySQL)
 
 @contextmanager
 def serving(server: type[Database]) -> Iterator[Database]:
-    # Not among pytest's folders, which another user cannot enter, and whose names can be too long for a socket.
+    # Avoids pytest's folders: other users cannot enter them, and their paths can be too long for a socket.
     with tempfile.TemporaryDirectory(prefix="conclave-database-", dir="/tmp") as folder:
         database = server(Path(folder))
         try:

@@ -1,4 +1,6 @@
-"""Programs out of Debian's packages, which are unpacked and not installed: installing would start a server."""
+"""Programs from Debian packages. The packages are unpacked rather than installed, since installing would start a
+server.
+"""
 from __future__ import annotations
 
 import fcntl
@@ -13,9 +15,11 @@ from support.programs import programs_folder
 
 
 def unpacked(*packages: str) -> Path:
-    """The root that has these packages. The first call downloads them; without apt it skips."""
+    """Returns the directory that the packages are unpacked in. The first call downloads them; without apt, the test is
+    skipped.
+    """
     root = programs_folder() / "+".join(packages)
-    # Several processes share the tests.
+    # Lock, since tests run in several processes.
     with open(f"{root}.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (root / ".unpacked").exists():

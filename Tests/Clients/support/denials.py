@@ -1,4 +1,7 @@
-"""The paths by which a caller reaches a secret, and the kinds of Deny that can stand in the way. `test_denials.py` has the operations."""
+"""The access paths by which a caller reaches a secret, and the kinds of Deny that can block them.
+
+`test_denials.py` lists the operations.
+"""
 from __future__ import annotations
 
 import json
@@ -22,12 +25,14 @@ from support.waiting import wait_for
 
 EVERYTHING = {"Effect": "Allow", "Action": "*", "Resource": "*"}
 TARGETS = {"secretsmanager": "secretsmanager", "ssm": "AmazonSSM", "kms": "TrentService", "conclave": "Conclave"}
-# To a policy `ENV` and `env` are one key.
+# Policies treat `ENV` and `env` as the same tag key.
 TAGS = [{"Key": "team", "Value": "blue"}, {"Key": "ENV", "Value": "dev"}, {"Key": "env", "Value": "prod"}]
 
 
 def signed(node: Node, credentials: dict, service: str, operation: str | None, members: Any, **options: Any) -> Any:
-    """By hand, because boto3 lacks the service `conclave`, and takes long to make a client for each session."""
+    """Signs and sends a call directly, since boto3 lacks the service `conclave` and is slow to create a client per
+    session.
+    """
     headers = [("X-Amz-Target", f"{TARGETS[service]}.{operation}")] if operation else []
     headers += [("X-Amz-Security-Token", credentials["SessionToken"])] if "SessionToken" in credentials else []
     signer = Signer(credentials["AccessKeyId"], credentials["SecretAccessKey"], node.region, service)
@@ -35,14 +40,14 @@ def signed(node: Node, credentials: dict, service: str, operation: str | None, m
 
 
 def session(node: Node, credentials: dict, form: str) -> dict:
-    """The credentials that a call of STS gives."""
+    """Calls STS and returns the session's credentials."""
     answer = signed(node, credentials, "sts", None, f"Version=2011-06-15&{form}".encode(), content_type="application/x-www-form-urlencoded")
     assert answer.status == 200, answer.body
     return dict(re.findall(r"<(AccessKeyId|SecretAccessKey|SessionToken)>([^<]+)<", answer.body.decode()))
 
 
 class Account:
-    """Its root, in one region."""
+    """Clients for an account's root user in one region."""
 
     def __init__(self, node: Node, number: str, credentials: dict) -> None:
         self.node, self.number, self.credentials = node, number, credentials
@@ -69,30 +74,32 @@ class Row:
     """One way to call an operation."""
 
     operation: str
-    """`service:Name`, as the server counts it."""
-    members: Callable[[Scene], dict]
+    """The operation as `service:Name`, spelled as the server counts it."""
+    members: Callable[[Scenario], dict]
     variant: str = ""
     on: tuple[str, ...] | None = None
-    """The actions on the secret or key whose Deny refuses it, if not its own."""
+    """The actions on the secret or key for which a Deny refuses the call. Defaults to the operation itself."""
     besides: tuple[str, ...] = ()
-    """Actions on anything else whose Deny refuses it."""
+    """Actions on other resources for which a Deny refuses the call."""
     key: tuple[str, ...] = ()
-    """What it needs of the secret's KMS key."""
-    conditions: Callable[[Scene], list[dict]] = lambda scene: []
-    """Condition blocks that this very request meets."""
+    """The actions that the call needs on the secret's KMS key."""
+    conditions: Callable[[Scenario], list[dict]] = lambda scene: []
+    """Condition blocks that match this request."""
     returns_value: bool = False
-    """Whether the answer has the secret's value. Such a call is also made before each Deny, so that the server has it cached."""
+    """Whether the answer contains the secret's value. Such a call is also made before each Deny, to fill the server's
+    cache.
+    """
     is_new: bool = False
-    """Whether it makes the secret, which therefore has no policy."""
+    """Whether the call creates the secret, which therefore has no resource policy yet."""
     of_parameter: bool = False
-    """Whether it is about the scene's parameter in place of its secret."""
-    prepare: Callable[[Scene], object] = lambda scene: None
-    around: Callable[[Scene], AbstractContextManager] | None = None
-    """For a state in which the secret's policy cannot be changed."""
+    """Whether the call targets the scenario's parameter instead of its secret."""
+    prepare: Callable[[Scenario], object] = lambda scene: None
+    around: Callable[[Scenario], AbstractContextManager] | None = None
+    """Wraps the call, to set up a state in which the secret's policy cannot be changed."""
     paths: tuple[str, ...] | None = None
-    """If not those of `DIRECT`."""
+    """The access paths to test. Defaults to `DIRECT`."""
     closed: tuple[str, ...] = ()
-    """The paths on which it fails even without a Deny."""
+    """The access paths on which the call fails even without a Deny."""
 
     @property
     def actions(self) -> tuple[str, ...]:
@@ -100,8 +107,8 @@ class Row:
 
 
 @dataclass
-class Scene:
-    """A new secret under a key of its own, and a new caller who may do everything with both."""
+class Scenario:
+    """A new secret with its own KMS key, and a new caller with full access to both."""
 
     world: World
     row: Row
@@ -112,11 +119,11 @@ class Scene:
     credentials: dict = field(default_factory=dict)
     caller_arn: str = ""
     assume: Callable[[str], dict] | None = None
-    """Opens a session with that policy."""
+    """Opens a session with the given session policy."""
     settle: Callable[[], None] = lambda: None
-    """Waits until the changes so far count where the call is made."""
+    """Waits until all changes so far have taken effect on the node that receives the call."""
     notes: dict = field(default_factory=dict)
-    """From a row's `prepare` to its `members`."""
+    """Passes data from a row's `prepare` to its `members`."""
 
     def __post_init__(self) -> None:
         self.owner = self.key_owner = self.account = self.world.home
@@ -125,7 +132,7 @@ class Scene:
         self.arn = self.owner.sm.create_secret(
             Name=self.name, SecretString=new_value(), ClientRequestToken=self.previous, KmsKeyId=self.key, Tags=TAGS)["ARN"]
         self.current = self.owner.sm.put_secret_value(SecretId=self.arn, SecretString=new_value())["VersionId"]
-        # Where its policy is written: of a replica in another region, at the primary.
+        # The secret that the resource policy is written to. For a cross-region replica, this is the primary.
         self.primary = self.arn
         self.set_policy()
 
@@ -143,7 +150,7 @@ class Scene:
         self.key_owner.kms.put_key_policy(KeyId=self.key, PolicyName="default", Policy=policy(*self.open_to_both("kms:*"), *statements))
 
     def set_own_policy(self, *statements: dict) -> None:
-        """The caller's."""
+        """Sets the caller's inline policy: full access plus `statements`."""
         iam, members = self.account.iam, {"PolicyName": "own", "PolicyDocument": policy(EVERYTHING, *statements)}
         iam.put_role_policy(RoleName=self.caller, **members) if self.is_role else iam.put_user_policy(UserName=self.caller, **members)
 
@@ -159,7 +166,7 @@ class Scene:
 
     @cached_property
     def function(self) -> str:
-        """One that the secret can be rotated with."""
+        """The ARN of a function that can rotate the secret."""
         node = self.world.home.node
         arn = register(node, Role=make_role(node, "*"), Timeout=900)
         node.client(service="lambda").add_permission(FunctionName=arn, StatementId="other", Action="lambda:*", Principal=self.world.other.number)
@@ -167,7 +174,9 @@ class Scene:
 
     @cached_property
     def parameter(self) -> str:
-        """With the secret's key and tags, alone in its path. The first of its two versions has the label `old`."""
+        """A parameter with the secret's key and tags, alone in its path. The first of its two versions has the label
+        `old`.
+        """
         ssm, name = self.owner.ssm, f"/{self.name}/one"
         ssm.put_parameter(Name=name, Value=new_value(), Type="SecureString", KeyId=self.key, Tags=TAGS)
         ssm.label_parameter_version(Name=name, Labels=["old"])
@@ -179,12 +188,12 @@ class Scene:
             self.owner.sm.rotate_secret(SecretId=self.arn, RotationLambdaARN=self.function)
 
     def new_account_replica(self) -> tuple[str, str]:
-        """Its ARN and its key. It is not associated yet."""
+        """Creates a cross-account replica that is not associated yet. Returns its ARN and its key."""
         key = self.new_key(self.world.other)
         return self.world.other.sm.create_secret(Name=self.name, KmsKeyId=key, CrossAccountPrimaryARN=self.arn, Tags=TAGS)["ARN"], key
 
     def attempt(self) -> str:
-        """Makes the call of the row: "ok", "denied", or what else went wrong."""
+        """Makes the row's call. Returns "ok", "denied", or a description of any other failure."""
         self.settle()
         if not self.row.around:
             return self._call()
@@ -194,7 +203,7 @@ class Scene:
     def _call(self) -> str:
         answer = signed(self.node, self.credentials, *self.row.operation.split(":"), self.row.members(self))
         has_value = MARKER.encode() in answer.body
-        # A Deny on a parameter does not refuse the listing of its path, but keeps the parameter out.
+        # A Deny on a parameter does not fail the listing of its path; it only omits the parameter.
         if self.row.operation == "ssm:GetParametersByPath" and answer.body == b'{"Parameters":[]}':
             return "denied"
         if answer.status == 200 and not (errors := json.loads(answer.body or "{}").get("Errors")):
@@ -202,23 +211,23 @@ class Scene:
         assert not has_value
         error = errors[0] if answer.status == 200 else answer.json
         code, message = error.get("ErrorCode") or error["__type"], error.get("Message") or error.get("message") or ""
-        # The Parameter Store does not pass on why Secrets Manager refused.
+        # Parameter Store does not pass on the reason why Secrets Manager refused.
         return "denied" if code == "AccessDeniedException" or "AWS dependency service" in message else f"{code}: {message}"
 
 
-# ---------------------------------------------------------------- paths
+# ---------------------------------------------------------------- access paths
 
 
-def as_user(scene: Scene) -> None:
+def as_user(scene: Scenario) -> None:
     scene.new_user()
 
 
-def in_console(scene: Scene) -> None:
+def in_console(scene: Scenario) -> None:
     scene.new_user()
     scene.credentials = session(scene.node, scene.credentials, "Action=GetConsoleSession")
 
 
-def in_role(scene: Scene) -> None:
+def in_role(scene: Scenario) -> None:
     scene.new_user()
     user, scene.caller = scene.credentials, new_name("role")
     scene.new_role({"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": scene.caller_arn}})
@@ -227,19 +236,19 @@ def in_role(scene: Scene) -> None:
     scene.credentials = scene.assume(policy(EVERYTHING))
 
 
-def from_other_account(scene: Scene) -> None:
+def from_other_account(scene: Scenario) -> None:
     scene.account = scene.world.other
     scene.new_user()
 
 
-def in_rotation_step(scene: Scene) -> None:
+def in_rotation_step(scene: Scenario) -> None:
     scene.new_role(TRUST)
     scene.function = register(scene.node, Role=scene.caller_arn, Timeout=900)
     scene.start_rotation()
     scene.credentials = Turn(scene.node, scene.function).invocation["Credentials"]
 
 
-def at_region_replica(scene: Scene) -> None:
+def at_region_replica(scene: Scenario) -> None:
     home, away = scene.world.home, scene.world.away
     scene.new_user()
     scene.node, scene.key_owner = away.node, away
@@ -253,7 +262,7 @@ def at_region_replica(scene: Scene) -> None:
         return False
 
     def settle() -> None:
-        # Changes of an account arrive in their order, and so do those of a secret.
+        # Changes to an account replicate in order, as do changes to a secret, so one marker for each is enough.
         mark = new_token()
         home.iam.tag_user(UserName=scene.caller, Tags=[{"Key": "mark", "Value": mark}])
         home.sm.update_secret(SecretId=scene.primary, Description=mark)
@@ -262,7 +271,7 @@ def at_region_replica(scene: Scene) -> None:
     scene.settle = settle
 
 
-def at_account_replica(scene: Scene) -> None:
+def at_account_replica(scene: Scenario) -> None:
     other = scene.world.other
     replica, scene.key = scene.new_account_replica()
     scene.owner.sm.associate_cross_account_replica(SecretId=scene.arn, CrossAccountReplicaARN=replica)
@@ -289,14 +298,14 @@ def deny(action: str, **more: Any) -> dict:
 
 
 @contextmanager
-def in_own_policy(scene: Scene, statement: dict) -> Iterator[None]:
+def in_own_policy(scene: Scenario, statement: dict) -> Iterator[None]:
     scene.set_own_policy(statement)
     yield
     scene.set_own_policy()
 
 
 @contextmanager
-def in_group(scene: Scene, statement: dict) -> Iterator[None]:
+def in_group(scene: Scenario, statement: dict) -> Iterator[None]:
     iam, group = scene.account.iam, new_name("group")
     iam.create_group(GroupName=group)
     iam.put_group_policy(GroupName=group, PolicyName="deny", PolicyDocument=policy(statement))
@@ -308,7 +317,7 @@ def in_group(scene: Scene, statement: dict) -> Iterator[None]:
 
 
 @contextmanager
-def in_boundary(scene: Scene, statement: dict) -> Iterator[None]:
+def in_boundary(scene: Scenario, statement: dict) -> Iterator[None]:
     iam, kind = scene.account.iam, "role" if scene.is_role else "user"
     who = {f"{kind.title()}Name": scene.caller}
     arn = iam.create_policy(PolicyName=new_name("boundary"), PolicyDocument=policy(EVERYTHING, statement))["Policy"]["Arn"]
@@ -319,7 +328,7 @@ def in_boundary(scene: Scene, statement: dict) -> Iterator[None]:
 
 
 @contextmanager
-def in_session_policy(scene: Scene, statement: dict) -> Iterator[None]:
+def in_session_policy(scene: Scenario, statement: dict) -> Iterator[None]:
     assert scene.assume
     before, scene.credentials = scene.credentials, scene.assume(policy(EVERYTHING, statement))
     yield
@@ -327,39 +336,40 @@ def in_session_policy(scene: Scene, statement: dict) -> Iterator[None]:
 
 
 @contextmanager
-def in_secret_policy(scene: Scene, statement: dict) -> Iterator[None]:
+def in_secret_policy(scene: Scenario, statement: dict) -> Iterator[None]:
     scene.set_policy({**statement, "Principal": {"AWS": scene.caller_arn}})
     yield
     scene.set_policy()
 
 
 @contextmanager
-def in_key_policy(scene: Scene, statement: dict) -> Iterator[None]:
-    # A key of another region may not know the caller yet.
+def in_key_policy(scene: Scenario, statement: dict) -> Iterator[None]:
+    # A key in another region may not know the caller yet, so match the caller by a condition.
     condition = {**statement.get("Condition", {}), "ArnEquals": {"aws:PrincipalArn": scene.caller_arn}}
     scene.set_key_policy({**statement, "Principal": "*", "Condition": condition})
     yield
     scene.set_key_policy()
 
 
-def denials(scene: Scene) -> Iterator[tuple[Callable[[Scene, dict], AbstractContextManager], dict]]:
-    """Each Deny that must refuse the scene's call: where it is put, and the statement."""
+def denials(scene: Scenario) -> Iterator[tuple[Callable[[Scenario, dict], AbstractContextManager], dict]]:
+    """Yields each Deny that must refuse the scenario's call, as a context manager that installs it, and the statement.
+    """
     row = scene.row
-    of_caller = [in_own_policy, in_boundary] + ([] if scene.is_role else [in_group]) + ([in_session_policy] if scene.assume else [])
+    caller_places = [in_own_policy, in_boundary] + ([] if scene.is_role else [in_group]) + ([in_session_policy] if scene.assume else [])
     for action in row.actions + row.besides:
-        yield from ((place, deny(action)) for place in of_caller)
+        yield from ((place, deny(action)) for place in caller_places)
     for action in row.actions:
-        is_of_key = action.startswith("kms:")
-        resource = scene.key if is_of_key else scene.notes["new arn"] if row.is_new else scene.arn[:-6] + "??????"
+        is_key_action = action.startswith("kms:")
+        resource = scene.key if is_key_action else scene.notes["new arn"] if row.is_new else scene.arn[:-6] + "??????"
         tags = [{"aws:ResourceTag/team": "blue"}, {"aws:ResourceTag/env": "prod"}]
         if row.of_parameter and not row.is_new:
             resource, tags = f"arn:aws:ssm:*:*:parameter{scene.parameter}", [*tags, {"ssm:resourceTag/team": "blue"}]
         yield in_own_policy, deny(action, Resource=resource)
         for tag in [] if row.of_parameter and row.is_new else tags:
             yield in_own_policy, deny(action, Condition={"StringEquals": tag})
-        of_resource = [] if row.is_new or row.of_parameter else [in_key_policy if is_of_key else in_secret_policy]
-        yield from ((place, deny(action)) for place in of_resource)
+        resource_places = [] if row.is_new or row.of_parameter else [in_key_policy if is_key_action else in_secret_policy]
+        yield from ((place, deny(action)) for place in resource_places)
         for condition in row.conditions(scene):
-            yield from ((place, deny(action, Condition=condition)) for place in (in_own_policy, *of_resource))
+            yield from ((place, deny(action, Condition=condition)) for place in (in_own_policy, *resource_places))
     for action in row.key:
         yield from ((place, deny(action)) for place in (in_own_policy, in_key_policy))

@@ -1,4 +1,6 @@
-"""The programs that read `.env` files, each as a function from files to their variables. A file that a program rejects has none."""
+"""Programs that read `.env` files, each wrapped as a function from files to variables. A rejected file yields no
+variables.
+"""
 from __future__ import annotations
 
 import json
@@ -11,7 +13,7 @@ from pathlib import Path
 from support.programs import conda
 
 Variables = dict[str, str]
-# All that a program finds in its environment. A value that depends on it must be refused.
+# The programs' entire environment. A value that depends on it must be refused.
 OUTSIDE = {"HOME": "/home/outside", "OUTSIDE": "outside", "LC_ALL": "C.UTF-8"}
 
 
@@ -21,7 +23,9 @@ def output(command: list, folder: Path, **more: str) -> str:
 
 
 def shell(files: list[Path]) -> list[Variables]:
-    """Restricted and without a PATH, so that no line can start a program or write a file."""
+    """Sources the files in a restricted bash without a usable PATH, so that no line can start a program or write a
+    file.
+    """
     script = 'set -a; source "$0" >&-; set +eu; for n in $(compgen -e); do printf "%s\\0%s\\0" "$n" "${!n}"; done'
 
     def read(file: Path) -> Variables:
@@ -50,7 +54,7 @@ def compose(files: list[Path]) -> list[Variables]:
     def read(file: Path) -> Variables:
         project = file.with_suffix(".yaml")
         project.write_text(json.dumps({"services": {"app": {"image": "none", "env_file": [file.name]}}}))
-        # `config` needs no engine, and doubles each dollar sign.
+        # `config` needs no Docker engine. It doubles each dollar sign in its output.
         printed = output(
             [program, "--project-name", "test", "--file", project, "config", "--format", "json"], file.parent,
             DOCKER_HOST=f"unix://{file.parent}/none.sock", DOCKER_CONFIG=str(file.parent))

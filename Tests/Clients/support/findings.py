@@ -1,4 +1,4 @@
-"""Findings as an operator meets them: in `conclave status`, in the metric and in the log."""
+"""Helpers that observe findings as an operator does: in `conclave status`, in the metric and in the log."""
 from __future__ import annotations
 
 import json
@@ -11,15 +11,15 @@ from support.node import Node
 from support.operator import conclave
 from support.waiting import wait_for
 
-# What a node needs for its metrics to be read.
+# The node options that expose its metrics.
 WATCHED = ("--ops-listen", "127.0.0.1:0")
-# Every fault shows within this time, and so does its end.
+# Every finding must appear, and clear, within this time.
 SECONDS = 30
 BEGINS, ENDS = "a finding begins", "a finding ends"
 
 
 def status(node: Node) -> dict:
-    """What `conclave status` reports. Its exit status must match."""
+    """Returns the report of `conclave status`, and asserts that the exit status matches its findings."""
     done = conclave("status", "--data-dir", node.data, "--format", "json")
     assert done.returncode in (0, 1) and done.stdout, done.stderr
     report = json.loads(done.stdout)
@@ -31,16 +31,18 @@ def warnings(node: Node) -> list[dict]:
     return [finding for finding in status(node)["findings"] if finding["severity"] != "advice"]
 
 
+# Returns the matching findings in `conclave status`.
 def shown(node: Node, code: str, subject: str | None = None) -> list[dict]:
     return [finding for finding in status(node)["findings"] if finding["code"] == code and subject in (None, finding["subject"])]
 
 
+# Returns the number of findings with this code, according to the metric.
 def counted(node: Node, code: str) -> float:
     return sum(value for name, value in metrics(node).items() if name.startswith(f'conclave_findings{{code="{code}",'))
 
 
 def logged(node: Node, code: str | None = None, subject: str | None = None) -> list[dict]:
-    """The log's lines on findings, over all restarts."""
+    """Returns the log lines about findings, across all restarts."""
     lines = [json.loads(line) for line in node.log.read_text(errors="replace").splitlines() if '"a finding ' in line and line.endswith("}")]
     return [line for line in lines if code in (None, line["code"]) and subject in (None, line.get("subject"))]
 
@@ -51,8 +53,11 @@ def _is_open_in_log(node: Node, code: str, subject: str | None) -> bool:
 
 
 def wait_for_finding(node: Node, code: str, subject: str | None = None, *, seen_by: Sequence[Node] = (), confidential: bool = False) -> dict:
-    """The finding, once the command shows it on `node`, and one of `seen_by` (or `node`) has it in its metric and its log.
-    `confidential`: the log has a count in place of the subject."""
+    """Waits until `conclave status` shows the finding on `node`, and returns it.
+
+    One of `seen_by` (by default `node`) must also have the finding in its metric and its log. With `confidential`, the
+    log must have a count instead of the subject.
+    """
     deadline, name = time.monotonic() + SECONDS, f"{code} ({subject})" if subject else code
 
     def is_reported() -> bool:
@@ -67,7 +72,10 @@ def wait_for_finding(node: Node, code: str, subject: str | None = None, *, seen_
 
 
 def wait_for_no_finding(node: Node, code: str, subject: str | None = None, *, seen_by: Sequence[Node] = (), confidential: bool = False) -> None:
-    """Until the command no longer shows it, a log has its end, and no metric counts it. The witness must not have been restarted meanwhile."""
+    """Waits until `conclave status` no longer shows the finding, a log records its end, and no metric counts it.
+
+    The node that logs the end must not have restarted since the finding began.
+    """
     deadline, name = time.monotonic() + SECONDS, f"{code} ({subject})" if subject else code
     witnesses = seen_by or [node]
 
@@ -86,7 +94,7 @@ def wait_for_no_finding(node: Node, code: str, subject: str | None = None, *, se
 
 
 def follow(finding: dict, its_node: Node | None = None) -> str:
-    """Runs the command with which the advice ends."""
+    """Runs the command at the end of the finding's advice."""
     command = shlex.split(finding["advice"][finding["advice"].rindex("conclave "):])[1:]
     done = conclave(*(its_node.data if its_node and word == "ITS_DIRECTORY" else word for word in command))
     assert done.returncode == 0, done.stdout + done.stderr

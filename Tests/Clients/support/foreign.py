@@ -1,6 +1,7 @@
-"""How clients sign that cannot be had here: AWS's SDKs for JavaScript v2 and for PHP, AsyncAws, and Elixir's ex_aws.
+"""Emulates the signing of clients that are unavailable here: AWS's SDKs for JavaScript v2 and PHP, AsyncAws, and
+Elixir's ex_aws.
 
-Written after what their public sources do: aws-sdk-js `lib/signers/v4.js`, aws-sdk-php `src/Signature/SignatureV4.php`, async-aws
+Based on their public sources: aws-sdk-js `lib/signers/v4.js`, aws-sdk-php `src/Signature/SignatureV4.php`, async-aws
 `src/Core/src/Signer/SignerV4.php`, ex_aws `lib/ex_aws/auth.ex` and `lib/ex_aws/operation/json.ex`.
 """
 from __future__ import annotations
@@ -15,7 +16,7 @@ from support.signing import JSON_1_1, SignedRequest, Signer, amz_date, signing_k
 Headers = list[tuple[str, str]]
 
 JAVASCRIPT_UNSIGNED = frozenset(("authorization", "content-type", "content-length", "user-agent", "expect", "x-amzn-trace-id"))
-# What PHP's signers take for headers that something on the way may change.
+# Headers that the PHP signers leave unsigned, since a proxy may change them.
 PHP_UNSIGNED = frozenset(
     (
         "cache-control", "content-type", "content-length", "expect", "max-forwards", "pragma", "range", "te", "if-match", "if-none-match",
@@ -27,12 +28,14 @@ PHP_UNSIGNED = frozenset(
 
 @dataclass(frozen=True)
 class ForeignClient:
-    """One client: which headers it sends, which of them it never signs, and what stands between the parts of `Authorization`."""
+    """A client's signing behaviour: the headers it sends, those it never signs, and the separator within
+    `Authorization`.
+    """
 
     name: str
     unsigned: frozenset
     separator: str
-    headers: Callable[[str, str, bytes], Headers]  # of host, operation and body, in its spelling and order
+    headers: Callable[[str, str, bytes], Headers]  # takes host, target and body; uses the client's spelling and order
 
     def sign(self, signer: Signer, operation: str, body: bytes, host: str) -> SignedRequest:
         date = amz_date(signer.now())
@@ -68,7 +71,7 @@ def _async_aws(host: str, target: str, body: bytes) -> Headers:
 
 
 def _ex_aws(host: str, target: str, body: bytes) -> Headers:
-    # The digest is always there and always empty.
+    # ex_aws always sends the digest header, and always leaves it empty.
     return [("host", host), ("x-amz-content-sha256", ""), ("x-amz-target", target), ("content-type", JSON_1_1)]
 
 

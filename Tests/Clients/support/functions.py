@@ -1,4 +1,4 @@
-"""Rotation functions as users register them, and a runner that a test plays by hand."""
+"""Helpers to register rotation functions as users do, and to act as their runner from a test."""
 from __future__ import annotations
 
 import io
@@ -19,7 +19,7 @@ def policy(*statements: dict) -> str:
 
 
 def zipped(files: dict[str, str | bytes]) -> bytes:
-    """All of them may be executed."""
+    """Returns a ZIP archive in which every file is executable."""
     content = io.BytesIO()
     with zipfile.ZipFile(content, "w") as archive:
         for name, data in files.items():
@@ -37,7 +37,8 @@ def make_role(node: Any, actions: Any = "secretsmanager:*", resources: Any = "*"
 
 
 def register(node: Any, handler: str = "conclave.generated", *, code: bytes | None = None, variables: dict | None = None, **members: Any) -> str:
-    """The ARN of a new function that Secrets Manager may invoke. `members`: of CreateFunction."""
+    """Creates a function that Secrets Manager may invoke, and returns its ARN. `members` are passed to CreateFunction.
+    """
     functions = node.client(service="lambda")
     members = {"FunctionName": new_name("function"), "Runtime": "provided.al2023", "Timeout": 30, **members}
     members["Role"] = members.get("Role") or make_role(node)
@@ -48,7 +49,7 @@ def register(node: Any, handler: str = "conclave.generated", *, code: bytes | No
 
 
 def user_clients(node: Any, *actions: str) -> Any:
-    """Makes clients, by service, of a new user who may do these."""
+    """Creates a user who is allowed `actions`. Returns a function that creates the user's client for a service."""
     iam, name = node.client(service="iam"), new_name("user")
     iam.create_user(UserName=name)
     iam.put_user_policy(UserName=name, PolicyName="work", PolicyDocument=policy({"Effect": "Allow", "Action": actions, "Resource": "*"}))
@@ -58,7 +59,7 @@ def user_clients(node: Any, *actions: str) -> Any:
 
 
 def ask(node: Any, operation: str, **members: Any) -> Any:
-    """What an operation of the service `conclave` answers, also if it refuses."""
+    """Calls an operation of the service `conclave` and returns the raw answer, even if it is an error."""
     signer = with_options(getattr(node, "nodes", [node])[0].signer, service="conclave")
     return node.call(None, members, by=signer, signed=[("X-Amz-Target", f"Conclave.{operation}")])
 
@@ -74,7 +75,9 @@ def rotation(node: Any, secret: str) -> dict:
 
 
 def wait_for_event(node: Any, secret: str, version: str, *kinds: str, seconds: float = 90) -> dict:
-    """The newest of these kinds in the log of a rotation: succeeded, stepFailed, testSucceeded, testFailed, ..."""
+    """Waits for a rotation event of one of these kinds (succeeded, stepFailed, testSucceeded, testFailed, ...). Returns
+    the newest.
+    """
 
     def found() -> list[dict]:
         return [event for event in rotation(node, secret)["Events"] if event["VersionId"] == version and event["Kind"] in kinds]
@@ -83,12 +86,12 @@ def wait_for_event(node: Any, secret: str, version: str, *kinds: str, seconds: f
 
 
 def command(node: Any, *arguments: object) -> subprocess.CompletedProcess:
-    """`conclave ...` in a shell that is set up for AWS's clients."""
+    """Runs `conclave ...` with the environment of an AWS client."""
     return subprocess.run([executable(), *map(str, arguments)], env=node.client_environment(), capture_output=True, text=True, timeout=120)
 
 
 class Turn:
-    """One invocation in the hands of a test."""
+    """Claims one invocation of a function, so that a test can act as the runner."""
 
     def __init__(self, node: Any, function: str) -> None:
         self.node = node
@@ -96,13 +99,13 @@ class Turn:
         self.event = json.loads(self.invocation["Payload"])
 
     def client(self, **options: Any) -> Any:
-        """boto3 with the credentials of the function."""
+        """Returns a boto3 client with the function's credentials."""
         key = self.invocation["Credentials"]
         return self.node.client(
             aws_access_key_id=key["AccessKeyId"], aws_secret_access_key=key["SecretAccessKey"], aws_session_token=key["SessionToken"], **options)
 
     def work(self, value: str) -> Turn:
-        """What a function does to the secret in this step."""
+        """Makes the change to the secret that a rotation function makes in this step."""
         secret, token = self.event["SecretId"], self.event["ClientRequestToken"]
         if self.event["Step"] == "createSecret":
             self.client().put_secret_value(

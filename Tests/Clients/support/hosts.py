@@ -1,4 +1,4 @@
-"""Names of other machines, for one process: it sees another file in the place of /etc/hosts."""
+"""Overrides host names for one process by mounting another file over its /etc/hosts."""
 from __future__ import annotations
 
 import subprocess
@@ -13,5 +13,5 @@ def can_change_hosts() -> bool:
 
 
 def with_hosts(file: Path) -> list[str]:
-    """What a command begins with that sees `file`."""
+    """Returns a command prefix under which the command sees `file` as /etc/hosts."""
     return ["unshare", "--mount", "sh", "-c", f'mount --bind "{file}" /etc/hosts && exec "$0" "$@"']

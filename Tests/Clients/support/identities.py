@@ -1,4 +1,4 @@
-"""Users, groups, roles and policies of a whole account: made for a release's fixture, and read to be compared."""
+"""Creates an account's users, groups, roles and policies for a release fixture, and reads them back for comparison."""
 from __future__ import annotations
 
 import json
@@ -14,7 +14,7 @@ from support.waiting import wait_for
 
 
 def is_known(node: Node) -> bool:
-    """Whether the node's release has them."""
+    """Whether the node's release supports IAM."""
     try:
         node.client(service="iam").list_users()
         return True
@@ -27,25 +27,26 @@ def document(action: str, **more: Any) -> str:
 
 
 def as_somebody(node: Node, credentials: dict, service: str = "secretsmanager") -> Any:
-    """A client with credentials as IAM and STS hand them out."""
+    """Returns a client for credentials in the format that IAM and STS return."""
     return node.client(
         service=service, aws_access_key_id=credentials["AccessKeyId"], aws_secret_access_key=credentials["SecretAccessKey"],
         aws_session_token=credentials.get("SessionToken"))
 
 
 def fill(node: Node, folder: Path) -> dict:
-    """Has the node write, change and delete rows of every kind, and take writes that users and roles may do.
+    """Creates, changes and deletes rows of every kind, and makes writes as users and roles.
 
-    Returns the access key of a user who may do everything with secrets."""
+    Returns the access key of a user with full access to secrets.
+    """
     iam, secrets = node.client(service="iam"), node.client()
 
     def command(*arguments: object) -> dict:
-        told = subprocess.run(
+        output = subprocess.run(
             [node.binary, *map(str, arguments), "--data-dir", node.data, "--format", "json"], check=True, capture_output=True, text=True).stdout
-        answer: dict = json.loads(told)
+        answer: dict = json.loads(output)
         return answer
 
-    # Policies with versions, and those who have them.
+    # Versioned policies, and the users and groups that they are attached to.
     everything = document("secretsmanager:*", Resource="*")
     managed = iam.create_policy(PolicyName="managed", Path="/path/", Description="text", PolicyDocument=everything, Tags=[{"Key": "k", "Value": "v"}])
     managed = managed["Policy"]["Arn"]
@@ -66,7 +67,7 @@ def fill(node: Node, folder: Path) -> dict:
     iam.update_user(UserName="bob", NewUserName="Rob", NewPath="/")
     iam.delete_user(UserName="gone")
 
-    # Who takes a role: a user, another account, and whom a provider vouches for.
+    # Roles that trust a user, another account, and an identity provider.
     neighbour = command("account", "create", "000000000042", "--name", "neighbour")
     provider = IdentityProvider(folder, "provider.example.org")
     provider_arn = iam.create_open_id_connect_provider(
@@ -84,13 +85,13 @@ def fill(node: Node, folder: Path) -> dict:
     iam.create_account_alias(AccountAlias="first")
     iam.create_account_alias(AccountAlias="second")
 
-    # What they write.
+    # Writes by the user, a role session and the other account.
     secret = secrets.create_secret(Name="shared", SecretString="a")["ARN"]
     secrets.put_resource_policy(
         SecretId="shared", ResourcePolicy=document("secretsmanager:*", Resource="*", Principal={"AWS": ["000000000042", role]}))
     session = as_somebody(node, key, "sts").assume_role(RoleArn=role, RoleSessionName="session")["Credentials"]
-    stranger = {"AccessKeyId": neighbour["access_key_id"], "SecretAccessKey": neighbour["secret_access_key"]}
-    for client in (as_somebody(node, key), as_somebody(node, session), as_somebody(node, stranger)):
+    other_root = {"AccessKeyId": neighbour["access_key_id"], "SecretAccessKey": neighbour["secret_access_key"]}
+    for client in (as_somebody(node, key), as_somebody(node, session), as_somebody(node, other_root)):
         client.tag_resource(SecretId=secret, Tags=[{"Key": "k", "Value": "v"}])
         client.update_secret(SecretId=secret, Description="other")
     command("account", "disable", "000000000042")
@@ -101,18 +102,18 @@ def fill(node: Node, folder: Path) -> dict:
 
 
 def everybody(node: Node) -> dict:
-    """What clients can learn of an account, but for when keys and roles were last used."""
+    """Returns everything that clients can see of an account, except when keys and roles were last used."""
     iam = node.client(service="iam")
 
-    def told(answer: dict) -> dict:
+    def comparable(answer: dict) -> dict:
         return {member: value for member, value in answer.items() if member not in ("ResponseMetadata", "RoleLastUsed")}
 
-    found = told(iam.get_account_authorization_details(MaxItems=1000))
-    found["RoleDetailList"] = [told(role) for role in found["RoleDetailList"]]
+    found = comparable(iam.get_account_authorization_details(MaxItems=1000))
+    found["RoleDetailList"] = [comparable(role) for role in found["RoleDetailList"]]
     users = [user["UserName"] for user in found["UserDetailList"]]
     providers = [provider["Arn"] for provider in iam.list_open_id_connect_providers()["OpenIDConnectProviderList"]]
     return found | {
         "keys": {user: iam.list_access_keys(UserName=user)["AccessKeyMetadata"] for user in users},
-        "providers": {arn: told(iam.get_open_id_connect_provider(OpenIDConnectProviderArn=arn)) for arn in providers},
+        "providers": {arn: comparable(iam.get_open_id_connect_provider(OpenIDConnectProviderArn=arn)) for arn in providers},
         "aliases": iam.list_account_aliases()["AccountAliases"],
     }

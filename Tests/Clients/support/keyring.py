@@ -1,4 +1,6 @@
-"""What the owner of a node can find with its files and its seal key: the formats of keys, read without the program."""
+"""Reads key formats independently of Conclave's code, to show what a node's owner can recover with its files and seal
+key.
+"""
 from __future__ import annotations
 
 import ctypes
@@ -17,7 +19,7 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
 FINGERPRINT = "kek/fingerprint/1"
-# Salt, nonce, a key of 32 bytes, tag.
+# Salt, nonce, 32-byte key, tag.
 WRAPPED_BYTES = 16 + 12 + 32 + 16
 
 
@@ -34,7 +36,9 @@ def header(reference: str) -> bytes:
 
 
 def unwrap(content: bytes, reference: str, key: bytes, cluster: str, purpose: str, *place: bytes | str) -> bytes | None:
-    """A key that lies anywhere in `content`, wrapped for that place under the key of that reference."""
+    """Searches `content` for a key that is wrapped under `key`, named by `reference`, and bound to `place`. Returns it
+    unwrapped.
+    """
     bound = b"conclave-aad-v1" + fields(cluster, purpose, reference, *place)
     for found in re.finditer(re.escape(header(reference)), content):
         body = content[found.end():found.end() + WRAPPED_BYTES].ljust(WRAPPED_BYTES)
@@ -46,12 +50,17 @@ def unwrap(content: bytes, reference: str, key: bytes, cluster: str, purpose: st
 
 
 def peek(body: bytes, key: bytes, purpose: str) -> bytes:
-    """Decrypts from salt and nonce on without knowing where the message ends: GCM without its tag is a counter that begins at 2."""
+    """Decrypts a message that starts with salt and nonce, without knowing its length.
+
+    GCM without its tag is counter mode, starting at 2.
+    """
     return Cipher(algorithms.AES(derive(key, purpose, body[:16])), modes.CTR(body[16:28] + b"\0\0\0\2")).decryptor().update(body[28:])
 
 
 class Keys:
-    """Those in the keyring of a data directory, by reference. Not a dictionary itself, so that no failed assertion shows one."""
+    """The keys in a data directory's keyring, by reference. Not a dictionary, so that a failed assertion never prints a
+    key.
+    """
 
     def __init__(self, data: Path) -> None:
         self._data = data
@@ -77,9 +86,12 @@ class Keys:
     def names(self) -> list[str]:
         return sorted(self.held)
 
-    def dig_up(self, reference: str) -> bool:
-        """Tries every key on all in the directory that looks like a log entry, or like the row of a KMS key's material: in use or not.
-        Holds the material from then on, if it is found."""
+    def recover_key(self, reference: str) -> bool:
+        """Tries to recover a KMS key's material, and adds it to `held` if it is found.
+
+        Tries every key on everything in the directory that looks like a log entry or a key material row, whether live
+        or freed.
+        """
         row = re.escape(reference.encode()) + rb"\x01.{12}"
         for content in contents(self._data):
             for pattern, purpose in ((rb"\x01\x01\x08domain/\d", "log-entry"), (row, "record")):
@@ -98,13 +110,13 @@ class Keys:
         return False
 
     def open_data_key(self, reference: str, version: dict) -> bool:
-        """Whether any of the keys opens the data key of a version, which names that reference."""
+        """Whether any held key unwraps the data key of `version`, whose header names `reference`."""
         place = ("SecretARN", version["ARN"], "SecretVersionId", version["VersionId"])
         return any(
             unwrap(content, reference, key, self.cluster, "data-key", *place) for content in contents(self._data) for key in self.held.values())
 
     def found_in(self, pieces: Iterator[bytes]) -> set[str]:
-        """The keys that are there as they are, in hexadecimal, or in the form in which an HMAC keeps its key."""
+        """Returns the names of the keys that occur in `pieces`: raw, in hexadecimal, or as an HMAC's inner state."""
         forms = {name: (key, key.hex().encode(), inner_state(key)) for name, key in self.held.items()}
         return {name for piece in pieces for name in forms if any(form in piece for form in forms[name])}
 
@@ -117,7 +129,7 @@ def inner_state(key: bytes) -> bytes:
 
 
 def trimmed(content: bytes) -> bytes:
-    """Segments and stacks are mostly zeros."""
+    """Drops all-zero pages, which make up most of log segments and stacks."""
     return b"".join(page for start in range(0, len(content), 4096) if (page := content[start:start + 4096]) != bytes(4096))
 
 
@@ -131,7 +143,9 @@ def contents(directory: Path) -> Iterator[bytes]:
 
 
 def memory(pid: int, *, as_core_dump: bool = False) -> Iterator[bytes]:
-    """What a process has written, which only root may read. A core dump leaves out what is marked `dd`: proc_pid_smaps(5)."""
+    """Yields a process's writable memory, which requires root. A core dump omits regions marked `dd`:
+    proc_pid_smaps(5).
+    """
     regions = re.findall(r"^(\w+)-(\w+) rw-p .*?^VmFlags:(.*?)$", Path(f"/proc/{pid}/smaps").read_text(), re.S | re.M)
     with open(f"/proc/{pid}/mem", "rb", buffering=0) as file:
         for start, end, flags in regions:
@@ -140,5 +154,5 @@ def memory(pid: int, *, as_core_dump: bool = False) -> Iterator[bytes]:
                 try:
                     yield trimmed(file.read(int(end, 16) - int(start, 16)))
                 except OSError:
-                    # Given back to the system meanwhile.
+                    # The region was unmapped in the meantime.
                     continue

@@ -1,4 +1,4 @@
-"""KMS keys, and people who want to use them."""
+"""Helpers that create KMS keys, and principals that use them."""
 from __future__ import annotations
 
 import json
@@ -18,23 +18,23 @@ NOT_ALLOWED = ("AccessDeniedException", "Access to KMS is not allowed")
 
 
 def let(who: str, *actions: str, **more: Any) -> dict:
-    """A statement for the policy of a key or a secret."""
+    """Returns an Allow statement for a key policy or a secret's resource policy."""
     return {"Effect": "Allow", "Principal": {"AWS": who}, "Action": actions, "Resource": "*", **more}
 
 
 def key_policy(*statements: dict) -> str:
-    """With the statement that leaves the key to its account."""
+    """Returns a key policy with `statements`, plus the statement that gives the key's account full access."""
     return policy(let(ACCOUNT, "kms:*"), *statements)
 
 
 def make_key(node: Node | Cluster, *statements: dict) -> str:
-    """The ARN of a new key."""
+    """Creates a key and returns its ARN."""
     client = node.client(service="kms")
     return client.create_key(Policy=key_policy(*statements))["KeyMetadata"]["Arn"]
 
 
 def delete_now(node: Node, key: str) -> None:
-    """On a node with `SHORT` schedules."""
+    """Deletes a key without a waiting period. The node must run with the options in `SHORT`."""
     kms = node.client(service="kms", check_parameters=False)
     kms.schedule_key_deletion(KeyId=key, PendingWindowInDays=0)
     wait_for(lambda: outcome(kms.describe_key, KeyId=key) == "NotFoundException", 60, "the leader to delete the key", every=0.2)
@@ -48,23 +48,24 @@ def outcome(call: Any, **members: Any) -> str:
     return "ok"
 
 
-class Somebody:
+class Identity:
     def __init__(self, node: Node, arn: str, credentials: dict) -> None:
         self.arn, self.credentials = arn, credentials
         self.kms, self.sm = as_somebody(node, credentials, "kms"), as_somebody(node, credentials)
 
 
-def user(node: Node, *actions: str, of: Somebody | None = None) -> Somebody:
-    """A new one, whose own policy allows these. `of`: the root of another account."""
+def user(node: Node, *actions: str, of: Identity | None = None) -> Identity:
+    """Creates a user whose inline policy allows `actions`. `of` is the root of another account to create the user in.
+    """
     iam, name = as_somebody(node, of.credentials, "iam") if of else node.client(service="iam"), new_name("user")
     arn = iam.create_user(UserName=name)["User"]["Arn"]
     if actions:
         iam.put_user_policy(UserName=name, PolicyName="work", PolicyDocument=policy({"Effect": "Allow", "Action": actions, "Resource": "*"}))
-    return Somebody(node, arn, iam.create_access_key(UserName=name)["AccessKey"])
+    return Identity(node, arn, iam.create_access_key(UserName=name)["AccessKey"])
 
 
-def neighbour(node: Node) -> Somebody:
-    """The root of a new account."""
+def neighbour(node: Node) -> Identity:
+    """Creates an account and returns its root."""
     made = json.loads(conclave("account", "create", "--data-dir", node.data, "--format", "json").stdout)
     credentials = {"AccessKeyId": made["access_key_id"], "SecretAccessKey": made["secret_access_key"]}
-    return Somebody(node, f"arn:aws:iam::{made['account']}:root", credentials)
+    return Identity(node, f"arn:aws:iam::{made['account']}:root", credentials)

@@ -1,7 +1,7 @@
-"""A real Kubernetes of one machine, with pods, Services and DNS.
+"""A real single-node Kubernetes cluster, with pods, Services and DNS.
 
-It lives in namespaces of its own: its root is not this machine's, its network leads nowhere else, and it makes no cgroups. Network policies are
-stored, but nothing enforces them.
+It runs in its own namespaces: its root user is not the host's, its network is isolated, and it creates no cgroups.
+Network policies are stored but not enforced.
 """
 from __future__ import annotations
 
@@ -27,9 +27,9 @@ from support.waiting import wait_for
 
 PROGRAMS = ("kubernetes-server=1.34", "kubernetes-node=1.34", "kubernetes-client=1.34", "etcd", "coredns", "runc")
 HELM = "kubernetes-helm=4"
-# Unpacked and not installed: the first would start a service.
+# These are unpacked rather than installed, since installing containerd would start a service.
 DEBIAN_PROGRAMS = ("containerd", "containernetworking-plugins")
-# Who the root of the namespaces is outside them.
+# The host user ID that root inside the namespaces maps to.
 ROOT_ID = 200000
 ADDRESS, PODS, SERVICES = "10.88.0.1", "10.88.0.0/24", "10.96.0.0/24"
 START_SECONDS = 240
@@ -44,7 +44,7 @@ def run(*command: object, typed: str = "", **options: object) -> str:
 
 class Kubernetes:
     def __init__(self, folder: Path, programs: Path, helm: Path) -> None:
-        """`folder`: one that every user may enter. The logs of all components are in it."""
+        """`folder` must be accessible to every user. It receives the logs of all components."""
         self.folder = folder
         self._programs, self._helm = programs, helm
         self._processes: dict[str, subprocess.Popen] = {}
@@ -52,15 +52,17 @@ class Kubernetes:
         self._volumes = 0
 
     def shell(self, script: str, cwd: Path | None = None, **variables: str) -> str:
-        """Runs it as an administrator would: with kubectl, helm and the AWS CLI, in the pods' network and with their name server.
+        """Runs a script as a cluster administrator, and returns its output.
 
-        Returns its output.
+        The script has kubectl, helm and the AWS CLI, and uses the pods' network and name server.
         """
         return run(*self._as_administrator(script), cwd=cwd, env=self._environment | variables)
 
     @contextmanager
     def background(self, name: str, script: str, cwd: Path | None = None, **variables: str) -> Iterator[subprocess.Popen]:
-        """The same beside the test, with the output in NAME.log. At the end it is killed, with its children."""
+        """Like `shell`, but runs in the background with its output in NAME.log. On exit, kills the script and its
+        children.
+        """
         with (self.folder / f"{name}.log").open("ab") as log:
             process = subprocess.Popen(
                 self._as_administrator(script), cwd=cwd, env=self._environment | variables, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
@@ -80,7 +82,7 @@ class Kubernetes:
             subprocess.run(self._inside("ctr", "--namespace=k8s.io", "images", "import", "-"), stdin=content, stdout=subprocess.DEVNULL, check=True)
 
     def add_volumes(self, count: int) -> None:
-        """Empty ones of 10 GiB, for claims without a storage class. Each serves one claim."""
+        """Adds empty 10 GiB volumes for claims without a storage class. Each volume serves one claim."""
         here = {"required": {"nodeSelectorTerms": [{"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "Exists"}]}]}}
         paths = [self.folder / f"volume-{self._volumes + number}" for number in range(count)]
         self._volumes += count
@@ -103,7 +105,7 @@ class Kubernetes:
         self._wait("kubectl wait --for=condition=ready --timeout=5s node/machine", "the node")
 
     def end(self) -> None:
-        # With the first process of the namespaces all others end.
+        # Killing the init process of the namespaces ends all other processes in them.
         if "namespaces" in self._processes:
             self._processes["namespaces"].kill()
         for process in self._processes.values():
@@ -144,7 +146,7 @@ class Kubernetes:
         wait_for(succeeds, START_SECONDS, what, every=1)
 
     def _make_credentials(self) -> None:
-        """One token with all rights, for the administrator and for the components."""
+        """Creates one token with full access, shared by the administrator and the components."""
         authority, token = Authority(self.folder), secrets.token_hex(16)
         authority.issue(hosts=f"IP:{ADDRESS},DNS:kubernetes.default.svc")
         openssl("genrsa", "-out", self.folder / "accounts.key", 2048)
@@ -162,7 +164,8 @@ class Kubernetes:
     def _make_namespaces(self) -> None:
         (self.folder / "programs").mkdir()
         run("chown", "--recursive", f"{ROOT_ID}:{ROOT_ID}", self.folder)
-        # The programs may lie where the other root cannot go. A first process that ignores SIGCHLD leaves no zombies.
+        # Bind-mount the programs, since the namespace's root may be unable to reach their directory. An init process
+        # that ignores SIGCHLD leaves no zombies.
         first = "unshare --user --net --mount --uts --ipc --pid --fork --kill-child env --ignore-signal=CHLD sleep infinity"
         script = f'mount --bind -o ro "$0" "$1" && exec {first}'
         self._spawn("namespaces", ["unshare", "--mount", "sh", "-c", script, str(self._programs), str(self.folder / "programs")])
@@ -194,7 +197,7 @@ class Kubernetes:
             "kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", f"--bind-address={ADDRESS}", f"--advertise-address={ADDRESS}",
             f"--tls-cert-file={folder}/server.pem", f"--tls-private-key-file={folder}/server.key",
             f"--token-auth-file={folder}/tokens.csv", "--authorization-mode=RBAC", f"--service-cluster-ip-range={SERVICES}",
-            "--api-audiences=https://kubernetes.default.svc.cluster.local,k3s",  # Two, as on k3s, RKE2 and AKS.
+            "--api-audiences=https://kubernetes.default.svc.cluster.local,k3s",  # Two audiences, as on k3s, RKE2 and AKS.
             "--service-account-issuer=https://kubernetes.default.svc.cluster.local", f"--service-account-key-file={folder}/accounts.key",
             f"--service-account-signing-key-file={folder}/accounts.key", "--kubelet-preferred-address-types=InternalIP")
         self._wait("kubectl get --raw /readyz", "the API server")
@@ -226,7 +229,7 @@ class Kubernetes:
             "cgroupsPerQOS": False, "enforceNodeAllocatable": [], "failSwapOn": False, "localStorageCapacityIsolation": False,
             "resolvConf": "", "clusterDNS": [ADDRESS], "clusterDomain": "cluster.local", "volumePluginDir": f"{folder}/plugins",
             "authentication": {"anonymous": {"enabled": True}, "webhook": {"enabled": False}}, "authorization": {"mode": "AlwaysAllow"},
-            # However full this machine's disk is, images stay and pods run.
+            # Keep images and pods, however full the host's disk is.
             "imageGCHighThresholdPercent": 100, "evictionHard": {"memory.available": "1Mi"},
         }))
         self._serve("coredns", "-conf", self._write(
@@ -236,7 +239,9 @@ class Kubernetes:
             "--conntrack-tcp-timeout-established=0", "--conntrack-tcp-timeout-close-wait=0", "--feature-gates=KubeletInUserNamespace=true")
 
     def _make_pause_image(self) -> Path:
-        """The program that holds a pod's namespaces, at the path that Deploy/image.py makes the entry point."""
+        """Builds the pause image, which holds a pod's namespaces. Its program sits at the entry point that
+        Deploy/image.py sets.
+        """
         program, layer, layout, archive = (self.folder / name for name in ("pause", "pause-layer.tar", "pause-layout", "pause.tar"))
         run("gcc", "-static", "-o", program, "-x", "c", "-", typed="#include <unistd.h>\nint main(void) { for (;;) pause(); }\n")
         with tarfile.open(layer, "w") as content:
@@ -248,12 +253,12 @@ class Kubernetes:
 
 @contextmanager
 def running() -> Iterator[Kubernetes]:
-    """Skips the test where there can be none."""
+    """Starts a cluster, or skips the test if this machine cannot run one."""
     if os.geteuid() != 0:
         pytest.skip("only root can give Kubernetes its range of users")
     if missing := [name for name in ("apt-get", "gcc", "ip", "iptables") if not shutil.which(name, path=SYSTEM_PATH)]:
         pytest.skip(f"not installed: {', '.join(missing)}")
-    # Its root cannot enter pytest's folders.
+    # The namespace's root cannot enter pytest's folders.
     with tempfile.TemporaryDirectory(prefix="kubernetes-", dir="/tmp") as folder:
         os.chmod(folder, 0o755)
         kubernetes = Kubernetes(Path(folder), conda(*PROGRAMS), conda(HELM))

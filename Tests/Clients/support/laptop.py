@@ -1,4 +1,4 @@
-"""A person's machine: a home directory with AWS's files, and the programs that share them."""
+"""Simulates a user's machine: a home directory with AWS's config files, and the programs that share them."""
 from __future__ import annotations
 
 import contextlib
@@ -23,7 +23,7 @@ from support.sign_in import Browser
 
 
 class Laptop:
-    """No variable names the cluster. Every profile that signs in has an endpoint on loopback."""
+    """No environment variable points at the cluster. Every profile that signs in has a loopback endpoint."""
 
     def __init__(self, home: Path, node: Node, browser: Browser) -> None:
         self.home, self.node, self.browser = home, node, browser
@@ -43,7 +43,7 @@ class Laptop:
 
     @contextlib.contextmanager
     def start(self, *arguments: object, program: object = None, **variables: str) -> Iterator[subprocess.Popen]:
-        """Both outputs come on `stdout`."""
+        """Starts a command with its stderr merged into `stdout`."""
         command = [str(word) for word in (program or executable(), *arguments)]
         pipes: dict = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
         with subprocess.Popen(command, env={**self.environment, "PYTHONUNBUFFERED": "1", **variables}, text=True, **pipes) as process:
@@ -53,7 +53,7 @@ class Laptop:
                 process.kill()
 
     def login(self, person: str, *options: object, role: str | None = None, program: object = None, **variables: str) -> str:
-        """Returns what the command prints after the address."""
+        """Runs `login` and approves it in the browser. Returns what the command prints after the sign-in URL."""
         with self.start("login", *options, program=program, **variables) as process:
             status, output = finish(process, self.browser.approve(address(process), person, role))
         assert status == 0, output
@@ -71,14 +71,14 @@ class Laptop:
         return json.loads(self.cache.read_text())
 
     def age(self, seconds_left: int = -1, **more: Any) -> str:
-        """Makes the cached credentials seem old. Returns their key id."""
+        """Makes the cached credentials expire in `seconds_left`. Returns their access key ID."""
         token = {**self.token, **more}
         token["accessToken"]["expiresAt"] = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + seconds_left))
         self.cache.write_text(json.dumps(token))
         return token["accessToken"]["accessKeyId"]
 
     def credentials(self, *options: object, **variables: str) -> dict:
-        """Those that our commands use, as boto3 takes them."""
+        """Returns the credentials that `conclave` commands use, as keyword arguments for boto3."""
         done = self.run("agent", "credentials", "--profile", "conclave", *options, **variables)
         assert done.returncode == 0, done.stderr
         printed = json.loads(done.stdout)
@@ -88,7 +88,7 @@ class Laptop:
         }
 
     def botocore(self, monkeypatch: Any, profile: str = "conclave") -> Any:
-        """A session that knows only this machine's files."""
+        """Returns a botocore session that sees only this laptop's files."""
         for name in [name for name in os.environ if name not in self.environment and name != "CONCLAVE_BINARY"]:
             monkeypatch.delenv(name)
         for name, value in self.environment.items():
@@ -99,7 +99,9 @@ class Laptop:
 
 
 class CurveKey:
-    """What botocore needs of awscrt for DPoP. Installing awscrt would change how botocore signs in all other tests."""
+    """Replaces the part of awscrt that botocore needs for DPoP. Installing awscrt would change botocore's signing in
+    all other tests.
+    """
 
     def __init__(self, key: Any) -> None:
         self.key = key
@@ -121,7 +123,7 @@ class CurveKey:
 
 
 def address(process: Any) -> str:
-    """The one that a command asks the person to open."""
+    """Returns the sign-in URL that the command asks the user to open."""
     seen = ""
     for line in process.stdout:
         seen += line

@@ -1,4 +1,7 @@
-"""The largest legal input of each operation: every member as long as botocore's model allows, or as the product does where the model has no limit."""
+"""Builds the largest valid input of each operation.
+
+Every member is as long as botocore's model allows or, where the model has no limit, as Conclave allows.
+"""
 from __future__ import annotations
 
 import json
@@ -22,8 +25,8 @@ ALLOW = {"Effect": "Allow", "Action": "*", "Resource": "*"}
 REMINDER = {"Type": "NoChangeNotification", "Version": "1.0", "Attributes": {"After": "999999", "Unit": "Days"}}
 ZIP_BYTES = 50 * MIB - 1
 
-# Members that only another answer can fill, that exclude another member, or that ask for what the product does not have.
-LEFT_OUT = {
+# Members that need a value from an earlier response, conflict with another member, or request an unsupported feature.
+OMITTED = {
     "Marker", "NextToken", "Qualifier", "RevisionId", "DryRun", "DryRunModifiers", "SerialNumber", "TokenCode", "ProvidedContexts", "ProviderId",
     "MinimumSessionTokenSize", "SecretBinary", "RotationToken", "AddReplicaRegions", "CrossAccountPrimaryARN", "KmsKeyId", "Type",
     "ReplicationRoleARN", "ReplicaRestriction", "VersionId", "RotationRules", "ExternalSecretRotationMetadata", "ExternalSecretRotationRoleArn",
@@ -33,16 +36,18 @@ LEFT_OUT = {
     "EndTime", "EventCategory", "ContextProvider", "IdentityCenterInstanceArn", "ResourceOwner", "CallerArn", "ResourceHandlingOption",
     "OrderedOrganizationPolicyInputList", "PolicyExclusionList", "TransitiveTagKeys",
 }
-# Of Lambda's many optional members, those that the product reads.
-OF_LAMBDA = {
+# The optional Lambda members that Conclave reads.
+LAMBDA_MEMBERS = {
     "Runtime", "Handler", "Description", "Timeout", "MemorySize", "Environment", "Variables", "Tags", "ZipFile", "Role", "Payload", "MaxItems",
 }
-# The product's limits on lists that have none in the model.
+# Conclave's limits on lists that are unbounded in the model.
 COUNTS = {"Tags": 50, "TagKeys": 500, "ClientIDList": 100, "ThumbprintList": 5, "ActionNames": 400, "ResourceArns": 400}
 
 
 def text(length: int, pattern: str | None = None) -> str:
-    """Different each time. Where the pattern allows, of letters with combining marks, which cost most to compare."""
+    """Returns a unique string. If the pattern allows, it uses letters with combining marks, which are the slowest to
+    compare.
+    """
     start = "n" + uuid.uuid4().hex
     costly = (start[:9] + "e\u0301" * length)[:length]
     try:
@@ -58,7 +63,7 @@ def padded(document: str, length: int) -> str:
 
 
 def wildcards(length: int, **statement: Any) -> str:
-    """A policy of about that many characters, most of them patterns that every decision by it must try."""
+    """Returns a policy of about `length` characters, mostly wildcard patterns that every evaluation must try."""
     patterns = [f"arn:aws:s3:::*{'a' * 60}b{number}*" for number in range((length - 300) // 86)]
     return policy({**ALLOW, "Resource": [*patterns, "*"], **statement})
 
@@ -72,7 +77,7 @@ def largest_zip() -> bytes:
 
 
 class Largest:
-    """The input of one call. What it names is made when it is first asked for."""
+    """Builds the input of one call. The resources that it refers to are created on first use."""
 
     def __init__(self, node: Node, service: str, operation: str) -> None:
         self.node, self.service, self.operation = node, service, operation
@@ -87,14 +92,14 @@ class Largest:
 
     @property
     def required(self) -> dict:
-        """The members that must be there, with short texts in place of policy documents."""
+        """Returns only the required members, with short policy documents."""
         shape = model(self.service).operation_model(self.operation).input_shape
         members = self._structure(shape, only=shape.required_members)
         short = {"Code": {}, "ActionNames": ["iam:GetUser"], "PolicyInputList": [policy(ALLOW)], "Tags": [] if self.service != "lambda" else {}}
         short |= {"PolicyDocument": policy(ALLOW), "AssumeRolePolicyDocument": policy(TRUST), "TagKeys": ["key"]}
         return {name: short.get(name, value) for name, value in members.items()}
 
-    # -- by the model
+    # -- values derived from the model
 
     def _structure(self, shape: Any, only: list | None = None) -> dict:
         members = {}
@@ -102,7 +107,7 @@ class Largest:
             if only is not None and name not in only:
                 continue
             known = self._known(name)
-            is_wanted = name not in LEFT_OUT and (self.service != "lambda" or name in OF_LAMBDA)
+            is_wanted = name not in OMITTED and (self.service != "lambda" or name in LAMBDA_MEMBERS)
             if known is not NotImplemented:
                 members[name] = known
             elif is_wanted or name in shape.required_members:
@@ -124,10 +129,10 @@ class Largest:
             return os.urandom(most)
         return False if shape.type_name == "boolean" else most
 
-    # -- where the model does not say enough
+    # -- values that the model cannot supply
 
     def _known(self, name: str) -> Any:
-        """NotImplemented if the model decides; None to leave the member out."""
+        """Returns the member's value, NotImplemented to derive it from the model, or None to omit the member."""
         is_new = self.operation == "Create" + name.removesuffix("Name")
         context = {"k" * 4_000: "v" * 4_150}
         by_operation = {
@@ -246,7 +251,7 @@ class Largest:
         return make() if make else NotImplemented
 
     def _prepare(self, members: dict) -> None:
-        """Does what the operation undoes or reads."""
+        """Creates the state that the operation undoes or reads."""
         if self.service == "iam":
             opposites = [
                 ("Detach(.*)", r"Attach\1"), ("Remove(User|Role)From(.*)", r"Add\1To\2"), ("DeleteAccountAlias", "CreateAccountAlias"),
@@ -262,7 +267,7 @@ class Largest:
         elif self.operation == "CancelKeyDeletion":
             self.kms.schedule_key_deletion(KeyId=self.key)
 
-    # -- what inputs name
+    # -- resources that the inputs refer to
 
     def _new_secret(self, byte_count: int = 65_536) -> str:
         tags = [{"Key": text(128), "Value": text(256)} for _ in range(0 if self.operation == "TagResource" else 50)]
@@ -277,7 +282,7 @@ class Largest:
         return name
 
     def _token(self) -> str:
-        """As long as it may be, of a provider that the role trusts."""
+        """Returns a web identity token of the maximum length, from a provider that the role trusts."""
         provider = IdentityProvider(self.node.directory, f"{new_name('')}.invalid")
         arn = self.iam.create_open_id_connect_provider(Url=provider.url, ClientIDList=["sts.amazonaws.com"])["OpenIDConnectProviderArn"]
         conclave("access", "provider-keys", arn, provider.key_set, "--data-dir", self.node.data)

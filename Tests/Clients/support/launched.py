@@ -1,4 +1,4 @@
-"""Programs that `conclave run` has started."""
+"""Helpers for programs started by `conclave run`."""
 from __future__ import annotations
 
 import os
@@ -13,11 +13,11 @@ from typing import Any
 from support.node import MARKER, START_SECONDS, STOP_SECONDS, executable
 from support.waiting import wait_for
 
-# Ends a shell script that lives until a signal, and runs its traps at once.
+# The end of a shell script that keeps running until it gets a signal, and runs its traps immediately.
 IDLE = "while :; do sleep 1000 & wait $!; done"
 
 
-def _facts(pid: int) -> list[str]:
+def _stat_fields(pid: int) -> list[str]:
     try:
         return Path(f"/proc/{pid}/stat").read_text(errors="replace").rpartition(")")[2].split()
     except (FileNotFoundError, ProcessLookupError):
@@ -25,12 +25,12 @@ def _facts(pid: int) -> list[str]:
 
 
 def state(pid: int) -> str:
-    """As `ps` shows it: T is stopped, Z has ended. Empty if there is no such process."""
-    return _facts(pid)[0]
+    """Returns the process state as in `ps` (T is stopped, Z is a zombie), or "" if there is no such process."""
+    return _stat_fields(pid)[0]
 
 
 def children(pid: int) -> list[int]:
-    return [int(name) for name in os.listdir("/proc") if name.isdigit() and int(_facts(int(name))[1]) == pid]
+    return [int(name) for name in os.listdir("/proc") if name.isdigit() and int(_stat_fields(int(name))[1]) == pid]
 
 
 @dataclass
@@ -40,7 +40,7 @@ class Launched:
 
     @property
     def lines(self) -> list[str]:
-        """What the program has printed."""
+        """The complete lines that the program has printed."""
         return (self.directory / "output").read_text().split("\n")[:-1]
 
     @property
@@ -61,7 +61,10 @@ class Launched:
 
 @contextmanager
 def launched(node: Any, directory: Path, *options: object, script: str, through: Sequence[str] = ()) -> Iterator[Launched]:
-    """A shell script, in a process group of its own that is gone afterwards. `through`: a command that starts `conclave`."""
+    """Runs a shell script under `conclave run`, in its own process group, which is killed on exit.
+
+    `through` is a wrapper command that starts `conclave`.
+    """
     with open(directory / "output", "wb") as output, open(directory / "log", "wb") as log:
         process = subprocess.Popen(
             [*through, executable(), "run", *map(str, options), "--", "sh", "-c", script], env=node.client_environment(), cwd=directory,

@@ -1,4 +1,4 @@
-"""The commands of a page, and a terminal to type them into."""
+"""Extracts the command blocks of a documentation page, and runs them in a simulated terminal."""
 from __future__ import annotations
 
 import os
@@ -10,7 +10,7 @@ from pathlib import Path
 
 from support.node import REPOSITORY, executable, plain_environment
 
-# Each block runs in a shell of its own, which starts with the variables and the directory that the block before it left.
+# Each block runs in a new shell, which inherits the variables and working directory that the previous block left.
 PROLOGUE = """
 _builtin=" _ _builtin _name BASH_REMATCH FUNCNAME PIPESTATUS $(compgen -v | tr '\\n' ' ')"
 _keep() {{
@@ -32,7 +32,7 @@ def blocks(page: str, heading: str) -> list[str]:
 
 
 class Terminal:
-    """Bash in a directory, with `conclave` and `aws` on its path, and none of the user's AWS settings."""
+    """A bash session in a directory, with `conclave` and `aws` on the PATH and none of the user's AWS settings."""
 
     def __init__(self, directory: Path, **environment: str) -> None:
         self.directory = directory
@@ -43,13 +43,13 @@ class Terminal:
         self.environment = plain_environment(
             PATH=f"{programs}:{Path(sys.executable).parent}:{os.environ['PATH']}", HOME=str(directory),
             AWS_PAGER="", AWS_EC2_METADATA_DISABLED="true",
-            # A command that names no endpoint must fail here, and not call AWS.
+            # A command without an explicit endpoint must fail locally rather than call AWS.
             AWS_ENDPOINT_URL="https://127.0.0.1:1",
         ) | environment
         self._state = b""
 
     def attempt(self, block: str, typed: str = "", seconds: float = 120) -> subprocess.CompletedProcess:
-        """Runs the block up to its first command that fails. `typed` is its standard input."""
+        """Runs the block until a command fails. `typed` is the block's standard input."""
         with open(os.memfd_create("state"), "r+b", buffering=0) as state:
             state.write(self._state)
             done = subprocess.run(
@@ -61,7 +61,7 @@ class Terminal:
         return done
 
     def run(self, block: str, typed: str = "", seconds: float = 120) -> str:
-        """What the block prints. Every command must succeed."""
+        """Runs the block and returns its output. Every command must succeed."""
         done = self.attempt(block, typed, seconds)
         assert done.returncode == 0, f"exit status {done.returncode} of\n{block}\n{done.stderr}"
         return done.stdout

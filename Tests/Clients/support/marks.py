@@ -1,4 +1,7 @@
-"""Marks of tests, and sampling for the default run. They stand apart because the benchmarks use other modules here, and have no pytest."""
+"""Test marks, and sampling for the default run.
+
+These are in a separate module because the benchmarks import other support modules and do not have pytest.
+"""
 import os
 import random
 
@@ -23,5 +26,5 @@ def sample(cases, traits):
 
 
 def long_cases(*values):
-    """The values as parameters that the default run leaves out."""
+    """Wraps the values as test parameters that the default run skips."""
     return [pytest.param(value, marks=LONG) for value in values]

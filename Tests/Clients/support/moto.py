@@ -15,7 +15,7 @@ from support.waiting import wait_for
 
 @contextmanager
 def moto_server(folder: Path) -> Iterator[tuple[str, str]]:
-    """Its endpoint, and the file of its authority."""
+    """Starts the server. Yields its endpoint and the path of its CA certificate."""
     authority, log = Authority(folder), folder / "moto.log"
     certificate, key = authority.issue()
     command = [sys.executable, "-m", "moto.server", "-H", "127.0.0.1", "-p", "0", "-c", str(certificate), "-k", str(key)]

@@ -1,7 +1,7 @@
-"""Machines with the Debian packages, played by folders and loopback addresses, for the pages that an operator follows.
+"""Simulates machines with the Debian packages, using folders and loopback addresses, to test the operator's manual.
 
-A page's commands run as printed, except that its paths lead into the machine's folder and its host names to the loopback. `sudo` keeps
-the user, and `systemctl` runs the commands of the real unit file. Tests/Deploy has the real systemd.
+A page's commands run as printed, except that paths map into the machine's folder and host names map to loopback. `sudo`
+does not change the user, and `systemctl` runs the commands of the real unit file. Tests/Deploy covers the real systemd.
 """
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class Site:
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory
-        # The pages' ports are fixed, so each site has addresses of its own.
+        # The manual uses fixed ports, so each site needs its own addresses.
         self.network = f"127.{random.randrange(1, 255)}.{random.randrange(256)}"
         self.shared = directory / "mnt"
         self.shared.mkdir(parents=True)
@@ -59,7 +59,7 @@ class Site:
         return node.wait_until("ok").wait_until_healthy()
 
     def client(self, node: Machine, region: str = "us-east-1") -> Machine:
-        """The fourth machine, with the root key in its shell."""
+        """Returns a client machine with the root access key in its shell."""
         export, connect = blocks(PRODUCTION, "3. Connect a client")
         client = self.machine(9)
         node.run(export)
@@ -81,7 +81,7 @@ class Machine:
         (self.terminal.programs / "sudo").write_text(SUDO)
         (self.terminal.programs / "sudo").chmod(0o755)
         self.services: dict[str, subprocess.Popen] = {}
-        # What the packages install.
+        # Create the folders and files that the packages install.
         for folder in ("/etc/conclave", "/etc/conclave-runner", "/var/lib/conclave", "/var/cache/conclave-runner"):
             self.path(folder).mkdir(mode=0o700, parents=True)
         self.append("/etc/conclave/conclave.yaml", (DEPLOY / "conclave.yaml").read_text())
@@ -89,7 +89,7 @@ class Machine:
         self.run("(umask 077; head -c 32 /dev/urandom >/etc/conclave/seal.key)")
 
     def local(self, text: str) -> str:
-        """With this machine's paths and the site's addresses."""
+        """Rewrites text to use this machine's paths and the site's addresses."""
         text = re.sub(r"/(etc|var)/|/mnt/conclave(?![\w-])", lambda path: f"{self.root}{path[0]}" if path[1] else str(self.site.shared), text)
         return re.sub(r"node-(\d)\.example\.org", rf"{self.site.network}.\1", text).replace("0.0.0.0", self.address)
 
@@ -104,10 +104,10 @@ class Machine:
         self.append("/etc/conclave/conclave.yaml", blocks(PRODUCTION, "1. Start three nodes")[0].replace("node-1", f"node-{self.number}"))
         return self
 
-    # -- the keyboard
+    # -- running commands
 
     def run(self, block: str, typed: str = "", **words: str) -> str:
-        """What the block prints. `words` stand for its placeholders."""
+        """Runs the block and returns its output. `words` maps the block's placeholders to their values."""
         for placeholder, word in words.items():
             block = re.sub(rf"\b{placeholder}\b", word, block)
         printed = ""
@@ -122,19 +122,21 @@ class Machine:
         return self.terminal.attempt(self.local(block))
 
     def run_with_key(self, block: str, key_id: str, secret: str) -> str:
-        """The key is pasted for the dots. It goes through standard input, so that no failure prints it."""
+        """Substitutes the access key for the block's "..." placeholders. Passes it through stdin, so that a failure
+        never prints it.
+        """
         block = block.replace("KEY_ID=...", "KEY_ID=$pasted_id").replace("ACCESS_KEY=...", "ACCESS_KEY=$pasted_secret")
         return self.run(f"read -r pasted_id pasted_secret\n{block}", typed=f"{key_id} {secret}\n")
 
     def confirm(self, command: str, answer: str) -> str:
-        """Runs a command that asks only on a terminal."""
+        """Runs a command that prompts only on a terminal, and types `answer`."""
         return self.run(f"script --quiet --return --command {shlex.quote(command)} /dev/null", typed=answer + "\n")
 
     def ask(self, command: str) -> dict:
-        """What a command of `conclave` answers in JSON, whatever its exit status; empty if nothing."""
+        """Runs a `conclave` command and returns its JSON output regardless of exit status, or {} if there is none."""
         return json.loads(self.attempt(f"conclave {command} --data-dir /var/lib/conclave --format json").stdout or "{}")
 
-    # -- the services
+    # -- services
 
     def _systemctl(self, verb: str, unit: str = "") -> None:
         assert verb in ("daemon-reload", "enable", "start", "stop", "restart"), verb
@@ -188,7 +190,7 @@ class Machine:
         return self
 
     def wait_until_succeeds(self, block: str) -> str:
-        """For a step that a person types later than a test does."""
+        """Retries the block until it succeeds, since a test reaches the step sooner than a person would."""
         attempts: list[subprocess.CompletedProcess] = []
 
         def succeeds() -> bool:

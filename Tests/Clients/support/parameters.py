@@ -1,4 +1,4 @@
-"""Parameters, and people who want to use them."""
+"""Helpers that create Parameter Store parameters, and users who access them."""
 from __future__ import annotations
 
 import json
@@ -13,12 +13,12 @@ from support.wire import Connection
 
 
 def new_path() -> str:
-    """Of two levels, and no other test uses it."""
+    """Returns a unique two-level path."""
     return new_name("/clients/")
 
 
 def new_level() -> str:
-    """A name of one level, without the slash."""
+    """Returns a unique one-level name, without a slash."""
     return "p" + uuid.uuid4().hex
 
 
@@ -38,7 +38,7 @@ def get(ssm: Any, name: str) -> dict:
 
 
 def every(ssm: Any, operation: str, **members: Any) -> list[dict]:
-    """The `Parameters` of all pages."""
+    """Returns the `Parameters` of all pages."""
     return [one for page in ssm.get_paginator(operation).paginate(**members) for one in page["Parameters"]]
 
 
@@ -47,7 +47,7 @@ def history(ssm: Any, name: str) -> list[dict]:
 
 
 def where(key: str, *values: str, option: str | None = None) -> dict:
-    """One of `ParameterFilters`."""
+    """Returns one entry for `ParameterFilters`."""
     return {"Key": key, **({"Values": list(values)} if values else {}), **({"Option": option} if option else {})}
 
 
@@ -69,13 +69,13 @@ def parameter_policy(kind: str, **attributes: str) -> dict:
 
 
 def statement(effect: str, actions: str, resource: str = "*", **condition: dict) -> dict:
-    """`actions`: with blanks between them; of Parameter Store unless they name a service."""
+    """`actions` is a space-separated list. Actions without a service prefix get `ssm:`."""
     named = [action if ":" in action else f"ssm:{action}" for action in actions.split()]
     return {"Effect": effect, "Action": named, "Resource": resource, **({"Condition": condition} if condition else {})}
 
 
 class User:
-    """A new one, with these statements as its policy."""
+    """A new IAM user with these statements as its inline policy."""
 
     def __init__(self, node: Node, *statements: dict) -> None:
         iam, name = node.client(service="iam"), new_name("user")
@@ -87,8 +87,8 @@ class User:
 
 
 @dataclass
-class ByHand:
-    """A node's Parameter Store, for requests that no SDK makes or reads."""
+class RawSSM:
+    """A raw Parameter Store client, for requests that an SDK cannot send or responses that it cannot parse."""
 
     node: Node
 
@@ -100,11 +100,11 @@ class ByHand:
         return self.node.connect(timeout=timeout)
 
     def call(self, operation: str, **members: Any) -> Any:
-        """The JSON of the answer, also of an error."""
+        """Returns the response's JSON, even if it is an error."""
         return self.node.send(self.sign(operation, members).render()).json
 
     def put_all(self, names: list[str], **members: Any) -> None:
-        """Much faster than an SDK."""
+        """Creates the parameters with pipelined requests, which is much faster than an SDK."""
         with self.connect() as connection:
             for start in range(0, len(names), 50):
                 chunk = [{"Name": name, "Type": "String", "Value": "v", **members} for name in names[start:start + 50]]

@@ -1,4 +1,6 @@
-"""A pytest plugin for all suites, which reports the files that took the most processor time, with their nodes and commands."""
+"""A pytest plugin for all suites. Reports the test files that used the most CPU time, including their nodes and
+commands.
+"""
 from __future__ import annotations
 
 import os

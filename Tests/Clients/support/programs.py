@@ -1,4 +1,6 @@
-"""Third-party programs, from the system or from conda-forge. A test that lacks one is skipped, and says how to get it."""
+"""Finds third-party programs on the system or on conda-forge. If one is missing, skips the test and says how to install
+it.
+"""
 from __future__ import annotations
 
 import fcntl
@@ -18,12 +20,15 @@ def skip(reason: str) -> NoReturn:
 
 
 def system_program(name: str, packages: str, folders: Sequence[str] = ()) -> str:
-    """The path of a program of these Debian packages, in `folders` or else on the PATH."""
+    """Returns the path of a program from these Debian packages. Searches `folders` if given, and otherwise the PATH."""
     return shutil.which(name, path=os.pathsep.join(folders) or None) or skip(f"{name} is missing: apt-get install {packages}")
 
 
 def programs_folder() -> Path:
-    """Where programs are kept between runs. Not in the checkout: databases run as another user, who may not get there."""
+    """Returns the folder that caches programs between runs.
+
+    It is outside the checkout, since databases run as another user, who may not have access to the checkout.
+    """
     folder = Path(f"/var/tmp/conclave-test-programs-{os.getuid()}")
     folder.mkdir(exist_ok=True)
     assert not folder.is_symlink() and folder.stat().st_uid == os.getuid(), f"{folder} is somebody else's"
@@ -32,7 +37,10 @@ def programs_folder() -> Path:
 
 
 def conda(*packages: str) -> Path:
-    """The prefix that has these packages, like conda("vault=2.0"). The first call installs them; without micromamba it skips."""
+    """Returns the prefix that holds these packages, as in conda("vault=2.0").
+
+    The first call installs them; without micromamba, the test is skipped.
+    """
     names = ", ".join(packages)
     try:
         return installed(*packages) or skip(f"{names} is missing: put micromamba on the PATH, and the test fetches it from conda-forge")
@@ -43,7 +51,7 @@ def conda(*packages: str) -> Path:
 def installed(*packages: str) -> Path | None:
     """Installs the packages once and returns their prefix, or None if that needs micromamba and it is missing."""
     prefix = programs_folder() / "+".join(packages).replace("=", "-")
-    # Several processes share the tests.
+    # Lock, since tests run in several processes.
     with open(f"{prefix}.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (prefix / ".installed").exists():

@@ -1,4 +1,4 @@
-"""Two clusters or more, each a region, that are paired; what is between them can be cut."""
+"""Two or more clusters paired as regions, with links between them that a test can cut."""
 from __future__ import annotations
 
 import json
@@ -15,7 +15,7 @@ from support.operator import conclave
 from support.waiting import wait_for
 
 HOME, AWAY, THIRD = "us-east-1", "eu-west-1", "ap-south-1"
-# A change arrives well within a second. What a broken link holds up waits for its next attempt.
+# A change normally arrives well within a second, but after a broken link it waits for the next retry.
 ARRIVES_SECONDS = 30
 
 
@@ -27,7 +27,7 @@ class Regions:
         self.nodes = [self._node(slot, region) for slot, region in enumerate(names, 1)]
         self.home, self.away = self.nodes[:2]
         self.away.binary = away_binary or self.away.binary
-        # An application has the same key in both.
+        # An application uses the same access key in both regions.
         self.away.secret_access_key = self.home.secret_access_key
         for node in self.nodes:
             node.init("--peer-listen", node.options[-1])
@@ -38,13 +38,13 @@ class Regions:
     def _node(self, slot: int, region: str) -> Node:
         port, peer_port = free_ports(2)
         node = Node(self.directory / region, region=region, port=port, peer_address=f"127.0.0.1:{peer_port}", log_level="info", options=self._options)
-        # All that it is told of the other side goes through here.
+        # All traffic from other regions to this node goes through the proxy.
         node.options += [*WATCHED, "--peer-advertise", self.proxies.add(slot, node.peer_address)]
         return node
 
     def start(self, node: Node) -> None:
         node.start(same_port=True, wait=False, through=inspectable_prefix())
-        # Before it dials: whose a connection is, is told when it is made.
+        # Register the process before it dials, since the proxy identifies a connection's source when it is opened.
         self.proxies.belongs(node.pid, self.nodes.index(node) + 1)
         node.wait_until_serving()
 
@@ -56,7 +56,7 @@ class Regions:
         self.operate(one, "add", other.region, "--endpoint", other.options[-1], "--token-file", token)
 
     def operate(self, node: Node, *arguments: object) -> str:
-        """`conclave region ...`"""
+        """Runs `conclave region ...` and returns its output."""
         done = conclave("region", *arguments, "--data-dir", node.data)
         assert done.returncode == 0, done.stderr
         return done.stdout
@@ -65,7 +65,7 @@ class Regions:
         return json.loads(self.operate(node, *arguments, "--format", "json"))
 
     def restore(self, node: Node, snapshot: Path) -> None:
-        """In the place of the node, at its addresses."""
+        """Replaces the node with one restored from the snapshot, at the same addresses."""
         node.kill()
         key, node.data = node.data / "seal.key", node.directory / new_name("data-")
         done = conclave("operator", "snapshot", "restore", snapshot, "--data-dir", node.data, "--seal-key-file", key)
@@ -74,7 +74,7 @@ class Regions:
         self.start(node)
 
     def cut(self) -> None:
-        """The first region from all others."""
+        """Cuts the first region off from all others."""
         for slot in range(2, len(self.nodes) + 1):
             self.proxies.cut([(1, slot), (slot, 1)])
 
@@ -89,7 +89,7 @@ class Regions:
     # -- secrets
 
     def status(self, name: str) -> dict | None:
-        """How the replica is, as its primary in the first region tells it."""
+        """Returns the replica's status, as reported by its primary in the first region."""
         rows = self.home.client().describe_secret(SecretId=name).get("ReplicationStatus", [])
         return next((row for row in rows if row["Region"] == AWAY), None)
 
@@ -104,7 +104,7 @@ class Regions:
         wait_for(lambda: not any(row["pending_changes"] for row in self.ask(node, "list")["regions"]), ARRIVES_SECONDS, "all to be sent", every=0.2)
 
     def replicated(self, name: str, value: str, **members: Any) -> dict:
-        """A new secret, whose replica has arrived."""
+        """Creates a replicated secret and waits until its replica is in sync."""
         made: dict = self.home.client().create_secret(Name=name, SecretString=value, AddReplicaRegions=[{"Region": AWAY}], **members)
         self.wait_for_status(name, "InSync")
         return made

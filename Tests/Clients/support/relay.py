@@ -1,4 +1,4 @@
-"""The network in front of a server on the loopback, for a test to cut."""
+"""A TCP relay in front of a loopback server, so that a test can cut the network."""
 from __future__ import annotations
 
 import select
@@ -12,7 +12,7 @@ from typing import Callable
 
 @contextmanager
 def relay(port: int, is_cut: Callable[[], bool] = lambda: False, host: str = "127.0.0.1") -> Iterator[int]:
-    """A port of `host` that leads to `port`. `is_cut` is asked for each new connection, which is then dropped."""
+    """Yields a port on `host` that forwards to `port`. A new connection is dropped if `is_cut` returns true."""
 
     class Forward(socketserver.BaseRequestHandler):
         def handle(self) -> None:

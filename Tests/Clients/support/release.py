@@ -1,7 +1,7 @@
-"""Other releases: the executable of the one before this, and what each has left in `releases/`.
+"""Helpers for earlier releases: their executables, and the fixtures that each release left in `releases/`.
 
-    python -m support.release EXECUTABLE FILE     writes such a file: a node of that release does a bit of everything, and its data directory, a
-                                                  snapshot, and what it told of its secrets and its state are packed
+`python -m support.release EXECUTABLE FILE` writes such a fixture. It runs a mixed workload on a node of that release,
+then packs the node's data directory, a snapshot, and what the node reported about its secrets and state.
 """
 from __future__ import annotations
 
@@ -20,16 +20,16 @@ from botocore.exceptions import ClientError
 
 from harness.program import read_status
 from support import functions, identities
-from support.contents import everything, plain
+from support.contents import all_secrets, as_json
 from support.keys import make_key
 from support.node import REPOSITORY, Node
 from support.programs import skip
 
-LEFT = Path(__file__).parents[1] / "releases"
-# The newest.
+FIXTURES = Path(__file__).parents[1] / "releases"
+# The feature level and version of the newest release.
 LEVEL = 9
 VERSION = "0.10.0"
-# How many entries of the log the state's hash covers: two of those at which nodes compare their states.
+# The number of log entries that the state hash covers: two of the intervals at which nodes compare their states.
 ENTRIES = 128
 DENIAL = {"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:DeleteSecret", "Resource": "*"}
 POLICY = json.dumps({"Version": "2012-10-17", "Statement": [DENIAL]})
@@ -45,31 +45,33 @@ def previous(*options: str) -> str:
 
 
 def unpack(file: Path, directory: Path) -> dict:
-    """What the release told; its `data` and `snapshot` are in the directory then."""
+    """Extracts a fixture's `data` and `snapshot` into the directory. Returns what the release reported about them."""
     with tarfile.open(file) as archive:
         archive.extractall(directory)
-    told: dict = json.loads((directory / "told.json").read_text())
-    return told
+    reported: dict = json.loads((directory / "told.json").read_text())
+    return reported
 
 
 def status(executable: str, node: Node) -> dict:
-    """`conclave cluster status`, whatever it thinks of the cluster."""
+    """Returns the output of `conclave cluster status`, even if the cluster is unhealthy."""
     done = subprocess.run([executable, "cluster", "status", "--data-dir", node.data, "--format", "json"], capture_output=True, text=True)
     answer: dict = json.loads(done.stdout)
     return answer
 
 
 def has_one_state(seen: dict) -> bool:
-    """Whether every node of a status has hashed its state, and all hashes are the same."""
+    """Whether every node in a status report has hashed its state, and all hashes match."""
     hashes = {row.get("state_hash") for row in seen["nodes"]}
     return len(hashes) == 1 and None not in hashes
 
 
-# ---------------------------------------------------------------- making one
+# ---------------------------------------------------------------- creating a fixture
 
 
-def work(client: Any, is_enough: Callable[[], bool]) -> None:
-    """Calls over so few names, versions and labels that they collide, as every rule of the state wants to be met."""
+def run_workload(client: Any, is_enough: Callable[[], bool]) -> None:
+    """Makes random calls on so few names, versions and labels that they collide, to exercise every rule of the state
+    machine.
+    """
     rng = random.Random("a bit of everything")
 
     def name() -> str:
@@ -109,17 +111,17 @@ def work(client: Any, is_enough: Callable[[], bool]) -> None:
             for _ in range(5):
                 rng.choice(calls)()
         except ClientError:
-            pass  # A refusal is one of the rules.
+            pass  # Refusals exercise the rules too.
 
 
 def rotate(node: Node) -> dict:
-    """A secret that a function has rotated once."""
+    """Creates a secret and rotates it once with a function."""
     client, function = node.client(), functions.register(node)
     client.create_secret(Name="rotated", SecretString="before")
     client.rotate_secret(SecretId="rotated", RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30})
     for _ in functions.STEPS:
         functions.Turn(node, function).work("after").end()
-    # Or the day comes on which the tests find another version.
+    # Cancel the schedule, or it would eventually rotate the fixture's secret and tests would find another version.
     client.cancel_rotate_secret(SecretId="rotated")
     return {"function": function}
 
@@ -136,7 +138,7 @@ def store_parameters(node: Node) -> list:
 def all_parameters(node: Node) -> list:
     """The history and the tags of each parameter."""
     ssm = node.client(service="ssm")
-    return plain([
+    return as_json([
         [
             ssm.get_parameter_history(Name=row["Name"], WithDecryption=True)["Parameters"],
             ssm.list_tags_for_resource(ResourceType="Parameter", ResourceId=row["Name"])["TagList"],
@@ -145,29 +147,29 @@ def all_parameters(node: Node) -> list:
     ])
 
 
-def make(executable: str, file: Path) -> None:
+def make_fixture(executable: str, file: Path) -> None:
     with tempfile.TemporaryDirectory() as folder:
         node = Node(Path(folder), binary=executable)
         node.init()
         node.start()
         try:
-            client, told = node.client(), {}
+            client, report = node.client(), {}
             if identities.is_known(node):
-                told["user"] = identities.fill(node, node.directory)
-                told |= rotate(node)
-            # Before release 0.6.0 any name will do.
+                report["user"] = identities.fill(node, node.directory)
+                report |= rotate(node)
+            # Releases before 0.6.0 have no KMS keys, and accept any key ID.
             with suppress(ClientError):
                 node.client(service="kms").create_alias(AliasName="alias/mine", TargetKeyId=make_key(node))
             if read_status(node.data).get("level", 0) >= 8:
-                told["parameters"] = store_parameters(node)
-            work(client, lambda: status(executable, node)["nodes"][0].get("state_hash_index", 0) >= ENTRIES)
-            told |= {"contents": plain(everything(client)), "state_hash": status(executable, node)["nodes"][0]["state_hash"]}
-            if "user" in told:
-                told["identities"] = plain(identities.everybody(node))
+                report["parameters"] = store_parameters(node)
+            run_workload(client, lambda: status(executable, node)["nodes"][0].get("state_hash_index", 0) >= ENTRIES)
+            report |= {"contents": as_json(all_secrets(client)), "state_hash": status(executable, node)["nodes"][0]["state_hash"]}
+            if "user" in report:
+                report["identities"] = as_json(identities.everybody(node))
             subprocess.run([executable, "operator", "snapshot", "save", node.directory / "snapshot", "--data-dir", node.data], check=True)
         finally:
             node.end()
-        (node.directory / "told.json").write_text(json.dumps(told))
+        (node.directory / "told.json").write_text(json.dumps(report))
         (node.directory / "access-key").write_text(node.secret_access_key)
         with tarfile.open(file, "w:xz", preset=9) as archive:
             for part in ("data", "snapshot", "told.json", "access-key"):
@@ -175,4 +177,4 @@ def make(executable: str, file: Path) -> None:
 
 
 if __name__ == "__main__":
-    make(sys.argv[1], Path(sys.argv[2]))
+    make_fixture(sys.argv[1], Path(sys.argv[2]))

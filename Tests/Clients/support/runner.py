@@ -1,4 +1,4 @@
-"""A live `conclave function runner`, with an IAM user of its own, and functions to try it with."""
+"""Runs a real `conclave function runner` with its own IAM user, and creates functions to test it with."""
 from __future__ import annotations
 
 import base64
@@ -30,7 +30,7 @@ class Runner:
         return (self.directory / "log").read_text(errors="replace")
 
     def stop(self) -> int:
-        """SIGTERM, and the exit status."""
+        """Sends SIGTERM and returns the exit status."""
         self.process.terminate()
         try:
             return self.process.wait(STOP_SECONDS)
@@ -43,7 +43,7 @@ class Runner:
 
 
 def write_credentials(node: Any, file: Path) -> None:
-    """Of a new user who may do a runner's work alone."""
+    """Writes the credentials of a new user who has only a runner's permissions."""
     iam, user = node.client(service="iam"), new_name("runner-")
     iam.create_user(UserName=user)
     for action in ACTIONS:
@@ -55,7 +55,10 @@ def write_credentials(node: Any, file: Path) -> None:
 
 @contextmanager
 def running(node_or_nodes: Any, directory: Path, *options: object, user: int | None = None, **environment: str) -> Iterator[Runner]:
-    """For a node, a list of them or a cluster. Later options win. Python is that of the tests, which another `user` may not reach."""
+    """Starts a runner for a node, a list of nodes or a cluster. `options` override the defaults.
+
+    The runner uses the tests' Python, unless `user` is given, since another user may not have access to it.
+    """
     nodes = node_or_nodes if isinstance(node_or_nodes, (list, tuple)) else getattr(node_or_nodes, "nodes", [node_or_nodes])
     directory = Path(directory) / "runner"
     directory.mkdir(parents=True, exist_ok=True)
@@ -73,7 +76,7 @@ def running(node_or_nodes: Any, directory: Path, *options: object, user: int | N
         else:
             for path in (directory, *directory.iterdir()):
                 os.chown(path, user, user)
-            # The checkout may lie where that user does not get.
+            # Execute through a file descriptor, since that user may not have access to the checkout.
             how = {"user": user, "group": user, "extra_groups": [], "executable": f"/proc/self/fd/{program.fileno()}", "pass_fds": [program.fileno()]}
         process = subprocess.Popen(
             [*map(str, command), *map(str, options)], env=plain_environment(**environment), stdin=subprocess.DEVNULL, stdout=log, stderr=log, **how)
@@ -101,7 +104,7 @@ class Outcome:
 
 
 class Account:
-    """A node's functions, with a role that may do anything with secrets."""
+    """Creates and invokes functions on a node, with a role that has full access to secrets."""
 
     def __init__(self, node: Node) -> None:
         self.node = node
@@ -111,14 +114,14 @@ class Account:
         return register(self.node, handler, code=code, variables=variables, Role=self.role, Runtime=runtime, Timeout=timeout)
 
     def invoke(self, function: str, event: Any = None) -> Outcome:
-        told = self.functions.invoke(FunctionName=function, Payload=json.dumps(event or {}), LogType="Tail")
-        answer = json.load(told["Payload"])
-        return Outcome(answer["errorType"] if "FunctionError" in told else None, answer, base64.b64decode(told.get("LogResult", "")).decode())
+        response = self.functions.invoke(FunctionName=function, Payload=json.dumps(event or {}), LogType="Tail")
+        answer = json.load(response["Payload"])
+        return Outcome(answer["errorType"] if "FunctionError" in response else None, answer, base64.b64decode(response.get("LogResult", "")).decode())
 
 
 @contextmanager
-def served(directory: Path, *options: object) -> Iterator[Account]:
-    """A new node with a runner."""
+def node_with_runner(directory: Path, *options: object) -> Iterator[Account]:
+    """Starts a new node and a runner for it."""
     node = Node(directory)
     try:
         node.init()

@@ -1,4 +1,4 @@
-"""Servers that speak S3, and a gate in front of them that has TLS and makes bad weather."""
+"""S3-compatible servers, and a TLS proxy in front of them that can inject faults."""
 from __future__ import annotations
 
 import base64
@@ -38,7 +38,7 @@ ROLE = "arn:aws:iam::123456789012:role/backups"
 
 
 class Store:
-    """A server in a process of its own. `client` calls it without TLS, at `port`."""
+    """An S3 server in its own process. `client` calls it at `port`, without TLS."""
 
     checks_signatures: bool
 
@@ -65,7 +65,7 @@ class Store:
         with open(self.folder / "log", "ab") as log:
             self.process = subprocess.Popen(command, cwd=self.folder, env=plain_environment(), stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
-        def stores() -> bool:
+        def accepts_writes() -> bool:
             assert self.process.poll() is None, (self.folder / "log").read_text()[-2000:]
             try:
                 return bool(self.client.put_object(Bucket=self.new_bucket(), Key="probe", Body=b"x" * 4096))
@@ -73,7 +73,7 @@ class Store:
                 return False
 
         try:
-            wait_for(stores, 120, "the S3 server", every=0.25)
+            wait_for(accepts_writes, 120, "the S3 server", every=0.25)
         except BaseException:
             self.end()
             raise
@@ -95,7 +95,7 @@ class Store:
         return bytes(self.client.get_object(Bucket=bucket, Key=key)["Body"].read())
 
     def uploads(self, bucket: str) -> list[str]:
-        """The keys of those that are not finished."""
+        """Returns the keys of unfinished multipart uploads."""
         return sorted(upload["Key"] for upload in self.client.list_multipart_uploads(Bucket=bucket).get("Uploads", []))
 
 
@@ -112,8 +112,11 @@ SEAWEEDFS_PORTS = ["s3.port.https", *(f"{server}.port{kind}" for server in ("s3"
 
 
 def seaweedfs_command(folder: Path, host: str, certificate: Path, key: Path, secret: str, ports: Sequence[int]) -> list[str]:
-    """Writes the server's files; run the command in `folder`. It takes nine ports: S3 with TLS has the first, and without TLS the second.
-    Its one user has `KEY_ID` and `secret`."""
+    """Writes the server's files and returns its command, which must run in `folder`.
+
+    The server needs nine ports: the first for S3 with TLS, the second for S3 without. Its only user has `KEY_ID` and
+    `secret`.
+    """
     weed = conda("seaweedfs=4") / "bin" / "weed"
     (folder / "data").mkdir(parents=True, exist_ok=True)
     user = {"name": "tests", "credentials": [{"accessKey": KEY_ID, "secretKey": secret}], "actions": ["Admin", "Read", "Write", "List"]}
@@ -127,7 +130,7 @@ def seaweedfs_command(folder: Path, host: str, certificate: Path, key: Path, sec
 
 
 class SeaweedFS(Store):
-    """Has TLS of its own at `url`, by `authority.file`. Gives `ROLE` for the tokens of `provider`."""
+    """Serves TLS itself at `url`, with `authority.file` as its CA. Grants `ROLE` for tokens from `provider`."""
 
     checks_signatures = True
 
@@ -164,7 +167,7 @@ class SeaweedFS(Store):
         self._key_server.server_close()
 
 
-# For a fixture: moto in every run, and SeaweedFS with --real.
+# Fixture parameters: moto in every run, and SeaweedFS with --real.
 STORES = [pytest.param(Moto, id="moto"), pytest.param(SeaweedFS, id="seaweedfs", marks=pytest.mark.real)]
 
 
@@ -201,7 +204,9 @@ class Request:
         }[" ".join([self.method, *marks])]
 
     def forward(self) -> Reply:
-        """What the store says. For one that checks no signatures, botocore checks those of the key."""
+        """Forwards the request to the store. If the store checks no signatures, checks those made with `KEY_ID` using
+        botocore.
+        """
         if not self.store.checks_signatures and KEY_ID in self.headers.get("authorization", "") and not self._is_signed():
             return error(403, "SignatureDoesNotMatch")
         connection = http.client.HTTPConnection(self.store.host, self.store.port, timeout=120)
@@ -213,7 +218,9 @@ class Request:
             connection.close()
 
     def forward_to(self, target: str) -> Reply:
-        """Checks the signature, and forwards the request to another path under a new one, as a gateway does. Drops the encryption headers."""
+        """Checks the signature, then re-signs the request and forwards it to another path, as a gateway does. Drops the
+        encryption headers.
+        """
         if not self._is_signed():
             return error(403, "SignatureDoesNotMatch")
         host = f"{self.store.host}:{self.store.port}"
@@ -228,21 +235,25 @@ class Request:
         request = AWSRequest(self.method, f"https://{self.headers['host']}{self.target}", headers, self.body)
         request.context["timestamp"] = self.headers["x-amz-date"]
         signer = S3SigV4Auth(Credentials(KEY_ID, self.store.secret), "s3", REGION)
-        is_of_body = signer.payload(request) == self.headers["x-amz-content-sha256"]
-        return is_of_body and bool(signer.signature(signer.string_to_sign(request, signer.canonical_request(request)), request) == given["Signature"])
+        is_intact = signer.payload(request) == self.headers["x-amz-content-sha256"]
+        return is_intact and bool(signer.signature(signer.string_to_sign(request, signer.canonical_request(request)), request) == given["Signature"])
 
 
-# Gives the reply to a request; None cuts the connection.
-Weather = Callable[[Request], Optional[Reply]]
+# Produces the reply to a request. Returning None closes the connection.
+Responder = Callable[[Request], Optional[Reply]]
 
 
-class Gate(ThreadingHTTPServer):
-    """The store with TLS, at `url`. Every request goes through `weather`, and is noted in `seen` without its body."""
+class S3Proxy(ThreadingHTTPServer):
+    """A TLS proxy for the store, at `url`.
+
+    The responder in `weather` answers each request, and can inject faults. `seen` records the requests without their
+    bodies.
+    """
 
     def __init__(self, store: Store) -> None:
-        super().__init__((store.host, 0), _Passage)
+        super().__init__((store.host, 0), _ProxyHandler)
         self.store, self.url = store, f"https://{store.host}:{self.server_address[1]}"
-        self.weather: Weather = Request.forward
+        self.weather: Responder = Request.forward
         self.seen: list[Request] = []
         self._context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self._context.load_cert_chain(*store.certificate)
@@ -250,7 +261,7 @@ class Gate(ThreadingHTTPServer):
 
     @property
     def place(self) -> list[str]:
-        """The flags that lead here."""
+        """The flags that point a node at this proxy."""
         return ["--s3-endpoint-url", self.url, "--s3-ca-file", str(self.store.authority.file)]
 
     @property
@@ -262,7 +273,7 @@ class Gate(ThreadingHTTPServer):
             with self._context.wrap_socket(request, server_side=True) as connection:
                 super().finish_request(connection, address)
         except OSError:
-            # Clients are killed, or do not trust the certificate.
+            # The client was killed, or does not trust the certificate.
             pass
 
     def end(self) -> None:
@@ -270,11 +281,12 @@ class Gate(ThreadingHTTPServer):
         self.server_close()
 
 
-class _Passage(BaseHTTPRequestHandler):
+class _ProxyHandler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
-    server: Gate
+    server: S3Proxy
 
+    # Handles every HTTP method: records the request, and sends the reply from the responder.
     def _pass(self) -> None:
         headers = {name.lower(): value for name, value in self.headers.items()}
         body = self.rfile.read(int(headers.get("content-length", 0)))

@@ -1,4 +1,4 @@
-"""Seals as an operator handles them, and a TPM in software."""
+"""Helpers that manage seals as an operator does, and a software TPM."""
 from __future__ import annotations
 
 import contextlib
@@ -25,23 +25,23 @@ def operator(node: Node, *arguments: object, shares: Sequence[str] = ()) -> subp
     return run("operator", *arguments, "--data-dir", node.data, shares=shares)
 
 
-def said(done: subprocess.CompletedProcess) -> str:
+def stdout_of(done: subprocess.CompletedProcess) -> str:
     assert done.returncode == 0, done.stderr or done.stdout
     return done.stdout
 
 
 def add_shares(node: Node, name: str = "shares") -> list[str]:
-    """Three, of which it takes two."""
-    return said(operator(node, "seal", "add", "shares", "--count", 3, "--threshold", 2, "--name", name)).split()
+    """Adds a seal of three shares with a threshold of two. Returns the shares."""
+    return stdout_of(operator(node, "seal", "add", "shares", "--count", 3, "--threshold", 2, "--name", name)).split()
 
 
 def seals(node: Node) -> set[str]:
-    """Those that open this node."""
-    return {row["name"] for row in json.loads(said(operator(node, "seal", "list", "--format", "json"))) if row["node"] in ("this", "all")}
+    """Returns the names of the seals that can open this node."""
+    return {row["name"] for row in json.loads(stdout_of(operator(node, "seal", "list", "--format", "json"))) if row["node"] in ("this", "all")}
 
 
 def wait_until(node: Node, status: str) -> None:
-    """Until /health says that the node is sealed, or closed."""
+    """Waits until /health reports `status`: "sealed" or "closed"."""
     def health() -> tuple | None:
         assert node.is_running, node.log_tail()
         address = node.data / "ops-address"
@@ -55,14 +55,14 @@ def wait_until(node: Node, status: str) -> None:
 
 
 def open_node(node: Node, shares: Sequence[str] = ()) -> None:
-    assert said(operator(node, "open", shares=shares)) == "The node is open.\n"
+    assert stdout_of(operator(node, "open", shares=shares)) == "The node is open.\n"
 
 
 class TPM:
-    """A socket, behind which one TPM or another runs."""
+    """A fixed socket path at which a test can run different software TPMs."""
 
     def __init__(self) -> None:
-        # The name of a socket is short.
+        # Use /tmp, since socket paths are limited in length.
         self._directory = tempfile.TemporaryDirectory(dir="/tmp")
         self._socket = Path(self._directory.name) / "tpm"
         self.environment = {"TPM2OPENSSL_TCTI": f"swtpm:path={self._socket}"}

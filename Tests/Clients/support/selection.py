@@ -12,7 +12,7 @@ from support.marks import IS_LONG
 
 SOURCES = Path(__file__).resolve().parents[3] / "Sources"
 PROMISES = SOURCES.with_name("docs") / "develop/testing.md"
-# What the mark `about` can name: a capability, a program, or the kernel for what is true of every capability.
+# Valid arguments of the mark `about`: a capability, a program, or "kernel" for behaviour that all capabilities share.
 SUBJECTS = {"kernel"} | {
     module.name.lower() for module in (*SOURCES.glob("Capabilities/[A-Z]*"), *SOURCES.glob("Programs/[A-Z]*")) if any(module.rglob("*.swift"))
 }
@@ -53,7 +53,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 def is_selected(test: pytest.Item) -> bool:
     options = test.config.option
     number, count = options.shard
-    # Whoever asks for FILE::TEST gets that test, however slow.
+    # A test requested as FILE::TEST runs even if it is marked long.
     is_named = any(word.endswith((f"::{test.originalname}", f"::{test.name}")) for word in test.config.args)
     return (
         (IS_LONG or options.real or is_named or not test.get_closest_marker("long"))
@@ -70,7 +70,9 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Function) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """Fails the default test of a promise if CI skips it, since nobody reads the summary of a green job."""
+    """Turns a skip into a failure in CI if the test is a promise's default test, since skips in a green job go
+    unnoticed.
+    """
     report = yield
     is_required = os.environ.get("CI") and not item.get_closest_marker("long")
     if report.skipped and is_required and f"/{item.path.name}::{item.originalname}`" in PROMISES.read_text():

@@ -1,4 +1,4 @@
-"""Signing in as people do: a browser without scripts, and a client that makes the exchange of `aws login`."""
+"""Simulates user sign-in: a browser without JavaScript, and a client that follows the protocol of `aws login`."""
 from __future__ import annotations
 
 import base64
@@ -27,7 +27,7 @@ CONSOLE = "arn:aws:signin:::console/conclave"
 
 
 class Refused(Exception):
-    """`error` is the token endpoint's, or the heading of a page."""
+    """A failed sign-in. `error` is the token endpoint's error code, or the heading of an error page."""
 
     def __init__(self, status: int, error: str, message: str) -> None:
         super().__init__(f"{status} {error}: {message}")
@@ -43,7 +43,7 @@ def enable(node: Node, provider: Provider, *more: object, public_url: str | None
 
 
 class Page(HTMLParser):
-    """An answer, and what a person finds on it."""
+    """An HTTP response, with the text, links and form fields that a user would see."""
 
     def __init__(self, url: str, status: int, headers: Any, body: str) -> None:
         super().__init__()
@@ -78,7 +78,7 @@ class Page(HTMLParser):
 
     @property
     def form(self) -> tuple[str, dict]:
-        """Where it goes, and its hidden fields."""
+        """The form's target URL and its hidden fields."""
         action = next(attributes.get("action", "") for tag, attributes in self.tags if tag == "form")
         return urljoin(self.url, action), {field["name"]: field["value"] for _, field in self.tags if field.get("type") == "hidden"}
 
@@ -87,7 +87,7 @@ class Page(HTMLParser):
 
 
 def send(url: str, tls: ssl.SSLContext, body: str | None, headers: dict, through: Node | None = None, source: str = "127.0.0.1") -> Page:
-    """`through`: the node that gets the request whatever the URL says, as behind a load balancer."""
+    """`through` is a node that receives the request regardless of the URL, as behind a load balancer."""
     parts = urlsplit(url)
     assert parts.hostname in ("127.0.0.1", "localhost"), f"a test stays on loopback: {parts.netloc}"
     place: dict = {"host": "127.0.0.1", "port": through.port if through else parts.port, "timeout": 60, "source_address": (source, 0)}
@@ -102,7 +102,7 @@ def send(url: str, tls: ssl.SSLContext, body: str | None, headers: dict, through
 
 
 class Browser:
-    """`balancer` chooses the node for each request to the cluster. `source` is the browser's address."""
+    """`balancer` chooses the node for each request to the cluster. `source` is the browser's IP address."""
 
     def __init__(self, node: Node, provider: Provider, balancer: Callable[[], Node] | None = None, source: str = "127.0.0.1") -> None:
         self.provider, self.balancer, self.source = provider, balancer, source
@@ -124,7 +124,7 @@ class Browser:
         return page
 
     def open(self, url: str) -> Page:
-        """Follows redirects."""
+        """Requests the URL and follows redirects."""
         for _ in range(5):
             page = self.request(url)
             if not page.location:
@@ -133,7 +133,7 @@ class Browser:
         raise AssertionError("too many redirects")
 
     def callback_url(self, url: str, sub: str) -> str:
-        """Opens /v1/authorize and signs in at the provider. Returns where the provider sends the browser."""
+        """Opens /v1/authorize and signs in at the provider. Returns the URL that the provider redirects to."""
         page = self.open(url)
         if urlsplit(page.url).netloc != self.provider.host:
             raise page.refusal()
@@ -148,7 +148,7 @@ class Browser:
         return page
 
     def choose(self, page: Page, role: str | None = None) -> Page:
-        """`role`: a name or an ARN; the first one if none is given."""
+        """Submits the role form. `role` is a name or an ARN, and defaults to the first role offered."""
         offered = [arn for arn in page.roles if role in (None, arn, arn.rsplit("/", 1)[1])]
         if not offered and not (role or "").startswith("arn:"):
             raise Refused(403, page.heading, f"{role} is not among {page.roles}")
@@ -159,7 +159,7 @@ class Browser:
         return answer
 
     def approve(self, url: str, sub: str, role: str | None = None) -> str:
-        """All that a person does with the URL that a command line shows. Returns the text to paste, if there is one."""
+        """Completes the sign-in at the URL that a command printed. Returns the code to paste, if there is one."""
         answer = self.choose(self.role_page(url, sub), role)
         if answer.location:
             self.request(answer.location)
@@ -172,7 +172,7 @@ class Login:
     def __init__(self, node: Node, client: str = SAME_DEVICE, public_url: str | None = None) -> None:
         self.node, self.client_id = node, client
         self.key, self.verifier, self.state = SigningKey(), secrets.token_urlsafe(48), str(uuid.uuid4())
-        # Nothing listens at the first: the test takes the code from the redirect.
+        # Nothing listens at the same-device URI: the test takes the code from the redirect.
         self.redirect_uri = {
             SAME_DEVICE: "http://127.0.0.1:49152/oauth/callback", CROSS_DEVICE: f"{node.endpoint}/v1/sessions/confirmation",
             CONSOLE: f"{public_url or node.endpoint}/console",
@@ -190,7 +190,7 @@ class Login:
         return f"{self.node.endpoint}/v1/authorize?{urlencode({name: value for name, value in query.items() if value is not None})}"
 
     def code_of(self, page: Page) -> str:
-        """From the answer to the choice of a role."""
+        """Extracts the authorization code from the response to the role form."""
         if self.client_id == CROSS_DEVICE:
             text = base64.b64decode(page.code, validate=True).decode()
         else:
@@ -236,7 +236,7 @@ class Login:
 
     @property
     def credentials(self) -> dict:
-        """As boto3 takes them."""
+        """The session's credentials, as keyword arguments for boto3."""
         token = self.answer["accessToken"]
         return {
             "aws_access_key_id": token["accessKeyId"], "aws_secret_access_key": token["secretAccessKey"], "aws_session_token": token["sessionToken"],
@@ -247,7 +247,7 @@ class Login:
 
 
 def sign_in(node: Node, provider: Provider, sub: str, role: str | None = None, client: str = SAME_DEVICE) -> Login:
-    """The whole exchange. Its pages are those of the node at the public URL."""
+    """Runs the whole sign-in flow. The pages come from the node at the public URL."""
     browser = Browser(node, provider)
     login = Login(node, client, json.loads(browser.request(f"{node.endpoint}/v1/sign-in").body).get("publicUrl"))
     return login.redeem(login.code_of(browser.choose(browser.role_page(login.url(), sub), role)))

@@ -24,7 +24,7 @@ from support.sign_in import (
 )
 
 ALICE = {"email": "alice@example.org", "email_verified": True, "groups": ["payments"]}
-# Each browser has an address of its own, so that no test uses up the attempts of the next.
+# Each browser gets its own address, so that one test cannot exhaust the next test's rate limit.
 ADDRESSES = (f"127.0.0.{number}" for number in itertools.cycle(range(2, 250)))
 
 
@@ -42,7 +42,7 @@ def scripted(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ScriptedProvi
 
 @pytest.fixture(scope="module")
 def cluster(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, scripted: ScriptedProvider) -> Iterator[Cluster]:
-    """Of as many nodes as the file's NODE_COUNT says."""
+    """A cluster with sign-in enabled. The test module's NODE_COUNT sets its size."""
     made = Cluster(tmp_path_factory.mktemp("flow"), options=audit.AUDITED)
     try:
         first = made.start(request.module.NODE_COUNT).nodes[0]
@@ -82,7 +82,7 @@ def code(browser: Browser, login: Login) -> str:
 
 @pytest.fixture
 def reconfigured(first: Node, provider: ScriptedProvider) -> Iterator[None]:
-    """For a test that changes the settings or the discovery document."""
+    """Restores the sign-in settings and the discovery document after a test that changes them."""
     yield
     provider.behave()
     enable(first, provider)
@@ -94,7 +94,7 @@ def check(node: Node) -> tuple[int, dict]:
     return done.returncode, {(line["name"], line["result"]): line["detail"] for line in json.loads(done.stdout)["checks"]}
 
 
-def changed(url: str, **changes: str | None) -> str:
+def with_query(url: str, **changes: str | None) -> str:
     query = {**dict(parse_qsl(urlsplit(url).query)), **changes}
     return f"{url.partition('?')[0]}?{urlencode({name: value for name, value in query.items() if value is not None})}"
 
@@ -128,7 +128,9 @@ def trust_statement(provider: ScriptedProvider, condition: dict, effect: str = "
 
 
 def create_role(node: Node, provider: ScriptedProvider, *statements: dict) -> str:
-    """The ARN of a new role with all rights. Its trust policy admits everybody of the provider, and has `statements` too."""
+    """Creates a role with full access and returns its ARN. Its trust policy admits the provider's users and includes
+    `statements`.
+    """
     iam, name = node.client(service="iam"), new_name("role-")
     allow = trust_statement(provider, {"Bool": {"conclave:SignIn": "true"}, "StringLike": {f"{provider.host}:sub": "sub-*"}})
     arn = iam.create_role(RoleName=name, AssumeRolePolicyDocument=policy(allow, *statements))["Role"]["Arn"]
@@ -137,6 +139,6 @@ def create_role(node: Node, provider: ScriptedProvider, *statements: dict) -> st
 
 
 def role_page(node: Node, provider: ScriptedProvider, sub: str) -> Page:
-    """The page of roles or the refusal, in a browser with a new address."""
+    """Signs in from a new address. Returns the role selection page or the error page."""
     browser = Browser(node, provider, source=next(ADDRESSES))
     return browser.request(browser.callback_url(Login(node).url(), sub))

@@ -1,4 +1,4 @@
-"""OpenID Connect providers on loopback, behind TLS: one that others wrote, and one of ours that can misbehave."""
+"""OpenID Connect providers on loopback with TLS: a third-party mock, and a scripted one that can misbehave."""
 from __future__ import annotations
 
 import base64
@@ -19,7 +19,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, utils
 
 from support.certificates import Authority
-from support.identity_provider import encoded
+from support.identity_provider import base64url
 from support.programs import skip
 
 # Status, headers, body.
@@ -31,7 +31,7 @@ def json_reply(value: Any, status: int = 200) -> Reply:
 
 
 def challenge_of(verifier: str) -> str:
-    return encoded(hashlib.sha256(verifier.encode()).digest())
+    return base64url(hashlib.sha256(verifier.encode()).digest())
 
 
 class SigningKey:
@@ -41,12 +41,12 @@ class SigningKey:
         self._key = ec.generate_private_key(ec.SECP256R1())
         point = self._key.public_key().public_numbers()
         self.id = secrets.token_hex(8)
-        self.jwk = {"kty": "EC", "crv": "P-256", "x": encoded(point.x.to_bytes(32, "big")), "y": encoded(point.y.to_bytes(32, "big"))}
+        self.jwk = {"kty": "EC", "crv": "P-256", "x": base64url(point.x.to_bytes(32, "big")), "y": base64url(point.y.to_bytes(32, "big"))}
 
     def sign(self, header: dict, claims: dict) -> str:
-        text = ".".join(encoded(json.dumps(part).encode()) for part in ({"alg": "ES256", **header}, claims))
+        text = ".".join(base64url(json.dumps(part).encode()) for part in ({"alg": "ES256", **header}, claims))
         r, s = utils.decode_dss_signature(self._key.sign(text.encode(), ec.ECDSA(hashes.SHA256())))
-        return f"{text}.{encoded(r.to_bytes(32, 'big') + s.to_bytes(32, 'big'))}"
+        return f"{text}.{base64url(r.to_bytes(32, 'big') + s.to_bytes(32, 'big'))}"
 
 
 class _Handler(BaseHTTPRequestHandler):
@@ -71,7 +71,7 @@ class _Handler(BaseHTTPRequestHandler):
 
 
 class Provider(ThreadingHTTPServer):
-    """Serves inside `with`. Its page takes the person's `sub`. `calls` counts the requests by path."""
+    """Serves within a `with` block. Its sign-in page asks for the user's `sub`. `calls` counts the requests by path."""
 
     client_id = "conclave"
     request_queue_size = 128
@@ -85,7 +85,7 @@ class Provider(ThreadingHTTPServer):
         self._tls.load_cert_chain(*authority.issue())
         self.host = f"127.0.0.1:{self.server_port}"
         self.url, self.ca_file = f"https://{self.host}", authority.file
-        # With characters that a form must escape.
+        # Includes characters that must be escaped in a form.
         self.client_secret = secrets.token_urlsafe(24) + "+/:%"
         self.secret_file = folder / "client-secret"
         self.secret_file.write_text(self.client_secret + "\n")
@@ -106,7 +106,7 @@ class Provider(ThreadingHTTPServer):
             with self._tls.wrap_socket(request, server_side=True) as secured:
                 _Handler(secured, address, self)
         except OSError:
-            pass  # The client has gone.
+            pass  # The client disconnected.
 
     def add_person(self, sub: str, **claims: Any) -> None:
         raise NotImplementedError
@@ -116,7 +116,7 @@ class Provider(ThreadingHTTPServer):
 
 
 class MockProvider(Provider):
-    """The package oidc-provider-mock."""
+    """Wraps the package oidc-provider-mock."""
 
     def __init__(self, folder: Path) -> None:
         try:
@@ -131,13 +131,16 @@ class MockProvider(Provider):
 
     def answer(self, method: str, target: str, headers: Any, body: bytes) -> Reply:
         reply = self._app.test_client().open(target, base_url=self.url, method=method, headers=list(headers.items()), data=body)
-        # Its pages load a style sheet from elsewhere, which no test's browser is to fetch.
+        # Strip the links to an external style sheet, which a test's browser must not fetch.
         page = re.sub(rb"<link\s[^>]*>", lambda link: b" " * len(link[0]), reply.data)
         return reply.status_code, {**dict(reply.headers), "Content-Security-Policy": "default-src 'self' 'unsafe-inline'"}, page
 
 
 class ScriptedProvider(Provider):
-    """Strict about secret, redirect, verifier and reuse. A test makes it misbehave through the attributes that `behave` resets."""
+    """Strictly checks the client secret, redirect URI, PKCE verifier and code reuse.
+
+    A test injects faults through the attributes that `behave` resets.
+    """
 
     PAGE = b'<!doctype html><title>Provider</title><form method="post"><input name="sub" aria-label="sub"><button>Authorize</button></form>'
 
@@ -145,28 +148,28 @@ class ScriptedProvider(Provider):
         super().__init__(folder)
         self.key = SigningKey()
         self.people: dict[str, dict] = {}
-        # Every code and token that it gave out.
+        # Every code and token issued so far.
         self.issued: list[str] = []
         self._codes: dict[str, dict] = {}
         self._access: dict[str, str] = {}
         self.behave()
 
     def behave(self) -> None:
-        # Replace members of the ID token, of the discovery document and of userinfo; None removes one.
+        # Overrides for members of the ID token, the discovery document and userinfo. None removes a member.
         self.claims: dict = {}
         self.discovery: dict = {}
         self.userinfo: dict = {}
-        # Signs in place of the published key.
+        # If set, this key signs instead of the published one.
         self.signer: SigningKey | None = None
-        # The client's only way to authenticate, whatever discovery lists.
+        # If set, the only client authentication method accepted, regardless of what discovery lists.
         self.registered_method: str | None = None
-        # False: takes the credentials in HTTP Basic as they are, without percent-decoding.
+        # If False, HTTP Basic credentials are compared without percent-decoding.
         self.decodes_basic = True
-        # By path: what answers in place of the provider.
+        # Handlers that replace the provider's response, by path.
         self.faults: dict[str, Callable[[], Reply]] = {}
 
     def hang(self) -> Reply:
-        """A fault: no answer while the provider lives."""
+        """A fault that withholds the response until the provider shuts down."""
         self.closing.wait()
         return 503, {}, b""
 
@@ -176,7 +179,7 @@ class ScriptedProvider(Provider):
     def id_token(self, sub: str, **more: Any) -> str:
         now, key = int(time.time()), self.signer or self.key
         claims = {"iss": self.url, "aud": self.client_id, "sub": sub, "iat": now, "exp": now + 3600, **self.people.get(sub, {}), **more}
-        return key.sign({"kid": key.id}, _changed(claims, self.claims))
+        return key.sign({"kid": key.id}, _overridden(claims, self.claims))
 
     def answer(self, method: str, target: str, headers: Any, body: bytes) -> Reply:
         url = urlsplit(target)
@@ -189,7 +192,7 @@ class ScriptedProvider(Provider):
                 "userinfo_endpoint": f"{self.url}/userinfo", "jwks_uri": f"{self.url}/keys", "response_types_supported": ["code"],
                 "code_challenge_methods_supported": ["S256"], "id_token_signing_alg_values_supported": ["ES256"],
             }
-            return json_reply(_changed(document, self.discovery))
+            return json_reply(_overridden(document, self.discovery))
         if url.path == "/keys":
             return json_reply({"keys": [{**self.key.jwk, "kid": self.key.id, "use": "sig"}]})
         if url.path == "/authorize":
@@ -198,7 +201,7 @@ class ScriptedProvider(Provider):
             return self._redeem(form, headers.get("Authorization"))
         sub = self._access.get(headers.get("Authorization", ""))
         if url.path == "/userinfo" and sub:
-            return json_reply(_changed({"sub": sub, **self.people.get(sub, {})}, self.userinfo))
+            return json_reply(_overridden({"sub": sub, **self.people.get(sub, {})}, self.userinfo))
         return 404, {}, b""
 
     def _new_token(self) -> str:
@@ -206,8 +209,8 @@ class ScriptedProvider(Provider):
         return self.issued[-1]
 
     def _authorize(self, query: dict, sub: str) -> Reply:
-        asked = tuple(query[name] for name in ("tenant", "response_type", "client_id", "code_challenge_method"))
-        assert asked == ("1", "code", self.client_id, "S256") and "openid" in query["scope"].split(), query
+        requested = tuple(query[name] for name in ("tenant", "response_type", "client_id", "code_challenge_method"))
+        assert requested == ("1", "code", self.client_id, "S256") and "openid" in query["scope"].split(), query
         code = self._new_token()
         self._codes[code] = {**query, "sub": sub}
         return 302, {"Location": f"{query['redirect_uri']}?{urlencode({'code': code, 'state': query['state']})}"}, b""
@@ -222,14 +225,14 @@ class ScriptedProvider(Provider):
         is_accepted = method in methods and self.registered_method in (None, method)
         if not is_accepted or client != (self.client_id, None if method == "none" else self.client_secret):
             return json_reply({"error": "invalid_client"}, 401)
-        asked = self._codes.pop(form["code"], None)
-        if not asked or (form["redirect_uri"], challenge_of(form["code_verifier"])) != (asked["redirect_uri"], asked["code_challenge"]):
+        grant = self._codes.pop(form["code"], None)
+        if not grant or (form["redirect_uri"], challenge_of(form["code_verifier"])) != (grant["redirect_uri"], grant["code_challenge"]):
             return json_reply({"error": "invalid_grant"}, 400)
-        access, token = self._new_token(), self.id_token(asked["sub"], nonce=asked["nonce"])
-        self._access[f"Bearer {access}"] = asked["sub"]
+        access, token = self._new_token(), self.id_token(grant["sub"], nonce=grant["nonce"])
+        self._access[f"Bearer {access}"] = grant["sub"]
         self.issued.append(token)
         return json_reply({"access_token": access, "token_type": "Bearer", "id_token": token})
 
 
-def _changed(members: dict, changes: dict) -> dict:
+def _overridden(members: dict, changes: dict) -> dict:
     return {name: value for name, value in {**members, **changes}.items() if value is not None}

@@ -1,4 +1,4 @@
-"""Real servers of Redis and Valkey on the loopback, each in a folder of its own."""
+"""Real Redis and Valkey servers on loopback, each in its own folder."""
 from __future__ import annotations
 
 import hashlib
@@ -17,7 +17,7 @@ from support.programs import conda, system_program
 from support.waiting import wait_for
 
 SECONDS = 60
-# What docs/use/valkey.md asks for.
+# The permissions that docs/use/valkey.md requires.
 RIGHTS = ["+info", "+config|get", "+client|list", "+cluster|nodes", "+acl|getuser", "+acl|setuser", "+acl|save", "+acl|dryrun"]
 
 
@@ -29,7 +29,7 @@ def digest(password: str) -> str:
     return hashlib.sha256(password.encode()).hexdigest()
 
 
-def read(stream: IO[bytes]) -> Any:
+def read_reply(stream: IO[bytes]) -> Any:
     line = stream.readline().decode()
     if not line:
         raise ConnectionResetError
@@ -38,15 +38,15 @@ def read(stream: IO[bytes]) -> Any:
         raise Refusal(rest)
     if kind == "$" and rest != "-1":
         return stream.read(int(rest) + 2)[:-2].decode()
-    return [read(stream) for _ in range(int(rest))] if kind == "*" else rest
+    return [read_reply(stream) for _ in range(int(rest))] if kind == "*" else rest
 
 
 class Servers:
-    """Makes servers of one program, which all have the same administrator and certificate."""
+    """Starts servers of one engine, all with the same administrator and certificate."""
 
     def __init__(self, engine: str, folder: Path, authority: Authority) -> None:
         self.engine, self.folder, self.authority = engine, folder, authority
-        # Debian's redis-server is a link to this program, in a package that starts a service.
+        # Debian's redis-server is a link to this program, but comes in a package that starts a service.
         program = system_program("redis-check-rdb", "redis-tools") if engine == "redis" else conda("valkey-server=9.1") / "bin" / "valkey-server"
         self.program = folder / f"{engine}-server"
         self.program.symlink_to(program)
@@ -65,7 +65,7 @@ class Servers:
 
 
 class Server:
-    """Has the users `root`, for the test, and `keeper`."""
+    """A server with two users: `root` for the test itself, and `keeper` as the administrator for rotation."""
 
     def __init__(self, servers: Servers, settings: tuple[str, ...], tls: bool, aclfile: bool, is_sentinel: bool) -> None:
         self.servers, self.tls, self.options = servers, tls, ["--sentinel"] if is_sentinel else []
@@ -75,7 +75,7 @@ class Server:
         self.users = self.folder / "acl" / "users.acl"
         self.users.parent.mkdir(parents=True)
         users = [f"user root on #{digest(servers.root)} ~* &* +@all", f"user keeper on #{digest(servers.keeper)} {' '.join(RIGHTS)}"]
-        # A Sentinel does not know all those commands.
+        # Omit `keeper` on a Sentinel, which lacks some of the commands in RIGHTS.
         self.users.write_text("\n".join(users[:1] if is_sentinel else users) + "\n")
         lines = ["bind 127.0.0.1", 'save ""', f"dir {self.folder}", f"cluster-port {self.bus}", "repl-diskless-sync-delay 0"]
         lines += [f"aclfile {self.users}"] if aclfile else users
@@ -102,7 +102,7 @@ class Server:
         wait_for(answers, SECONDS, f"{self.servers.engine} to start", every=0.05)
 
     def stop(self) -> None:
-        """Without a chance to save anything."""
+        """Kills the server, so that it cannot save anything."""
         self.process.kill()
         self.process.wait(SECONDS)
 
@@ -120,7 +120,7 @@ class Server:
             for command in (("AUTH", login["username"], login["password"]) if login else ("AUTH", "root", self.servers.root), words):
                 parts = [str(word).encode() for word in command]
                 connection.sendall(b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(part), part) for part in parts))
-                reply = read(stream)
+                reply = read_reply(stream)
             return reply
 
     def login(self, user: str, password: str | None = None) -> Login:
@@ -142,7 +142,9 @@ class Server:
         return dict(zip(members[::2], members[1::2]))
 
     def rights(self, login: dict) -> dict:
-        """Redis 7.0 lists the commands in another order after each start."""
+        """Returns the user's ACL without passwords. Sorts the commands, since Redis 7.0 orders them differently after
+        each start.
+        """
         definition = self.definition(login)
         return {**definition, "passwords": None, "commands": sorted(definition["commands"].split())}
 
@@ -154,7 +156,7 @@ class Server:
             return False
 
     def refusals(self) -> list:
-        """The logins and commands that it has refused since the last call."""
+        """Returns the logins and commands that the server has refused since the last call."""
         entries: list = self.run("ACL", "LOG")
         self.run("ACL", "LOG", "RESET")
         return entries

@@ -1,4 +1,4 @@
-"""What speaks as Vault does, as far as `conclave import vault` asks."""
+"""A fake Vault server that implements what `conclave import vault` needs."""
 from __future__ import annotations
 
 import json
@@ -21,9 +21,11 @@ DENIED = 403, {"errors": ["1 error occurred:\n\t* permission denied\n\n"]}
 
 
 class Vault(ThreadingHTTPServer):
-    """KV engines of version 2 at `kv/` and of version 1 at `old/`, with the same `secrets`: for each path its versions, None if deleted.
+    """Serves a KV version 2 engine at `kv/` and a version 1 engine at `old/`.
 
-    `intercept` gets each path first. What it returns is the answer: status, body and perhaps headers."""
+    Both read `secrets`, which maps each path to its versions; None marks a deleted version. `intercept` sees each path
+    first, and may return the response: status, body and optional headers.
+    """
 
     daemon_threads = True
 

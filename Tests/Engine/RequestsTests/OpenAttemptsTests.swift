@@ -3,7 +3,7 @@ import Testing
 @testable import Raft
 @testable import Requests
 
-@Suite("Attempts of proposals")
+@Suite("Proposal attempts")
 struct OpenAttemptsTests {
     private var attempts = OpenAttempts(batchByteCountMax: 10)
     private var answered: Set<ProposalID> = []
@@ -13,7 +13,8 @@ struct OpenAttemptsTests {
         numbers.map { (id($0), Instant(nanoseconds: 1_000 * $0)) }
     }
 
-    /// The next batch, by the proposals in it; each has the ticket of its number. Commands are of four bytes.
+    /// Takes the next batch and returns its proposal numbers. Each ticket equals its proposal's number, and each
+    /// command is four bytes.
     private mutating func next() -> [UInt64] {
         var last: UInt64 = 0
         let answered = answered
@@ -23,75 +24,75 @@ struct OpenAttemptsTests {
         }.map { UInt64($0.command.payload[0]) }
     }
 
-    private mutating func conclude(_ number: UInt64, _ outcome: ProposalResult.Outcome, applied: UInt64 = 0) -> OpenAttempts.News? {
+    private mutating func conclude(_ number: UInt64, _ outcome: ProposalResult.Outcome, applied: UInt64 = 0) -> OpenAttempts.ProposalUpdate? {
         attempts.conclude(ProposalResult(ticket: Ticket(number), outcome: outcome), applied: LogIndex(applied))
     }
 
     private func committed(at index: UInt64) -> ProposalResult.Outcome { .committed(EntryID(term: Term(1), index: LogIndex(index))) }
 
-    @Test("what was refused is asked again when somebody leads, and not before")
+    @Test("a refused proposal is retried only once there is a leader")
     mutating func refused() {
         attempts.add(ids(1...1))
         #expect(next() == [1])
-        let news = conclude(1, .refused(.notLeader(hint: nil)))
-        #expect(news == nil)
+        let update = conclude(1, .refused(.notLeader(hint: nil)))
+        #expect(update == nil)
         #expect(next() == [])
-        attempts.askAgain()
+        attempts.retryParked()
         #expect(next() == [1])
         let last = conclude(1, .refused(.overloaded))
         #expect(last == .refused(id(1), .overloaded))
-        attempts.askAgain()
+        attempts.retryParked()
         #expect(next() == [])
     }
 
-    @Test("those that wait for a leader are forgotten with their time, however long none comes")
-    mutating func forgottenWithItsTime() {
+    @Test("proposals waiting for a leader are dropped at their deadline")
+    mutating func droppedAtDeadline() {
         attempts.add(ids(1...2))
         #expect(next() == [1, 2])
         for number in 1...2 as ClosedRange<UInt64> {
-            let news = conclude(number, .refused(.notLeader(hint: nil)))
-            #expect(news == nil)
+            let update = conclude(number, .refused(.notLeader(hint: nil)))
+            #expect(update == nil)
         }
         let overdue = attempts.takeOverdue(at: Instant(nanoseconds: 1_000))
         #expect(overdue.map(\.id) == [id(1)])
-        attempts.askAgain()
+        attempts.retryParked()
         #expect(next() == [2])
     }
 
-    @Test("of an attempt that got lost nobody knows whether it is in the log")
+    @Test("a lost attempt may be in the log")
     mutating func unknown() {
         attempts.add(ids(1...1))
         #expect(next() == [1])
-        let news = conclude(1, .unknown)
-        #expect(news == .mayBeInLog(id(1)))
-        attempts.askAgain()
+        let update = conclude(1, .unknown)
+        #expect(update == .mayBeInLog(id(1)))
+        attempts.retryParked()
         #expect(next() == [1])
     }
 
-    @Test("a committed proposal is left alone until this node is there; then who has no answer is asked for the outcome")
+    @Test("a committed proposal is retried only if it is still unanswered after its index is applied")
     mutating func committedWithASnapshot() {
         attempts.add(ids(1...2))
         #expect(next() == [1, 2])
         for number in 1...2 as ClosedRange<UInt64> {
-            let news = conclude(number, committed(at: 10 + number), applied: 5)
-            #expect(news == .mayBeInLog(id(number)))
+            let update = conclude(number, committed(at: 10 + number), applied: 5)
+            #expect(update == .mayBeInLog(id(number)))
         }
         attempts.applied(LogIndex(10))
-        attempts.askAgain()
+        attempts.retryParked()
         #expect(next() == [])
-        // The apply thread met the first and answered it. The second came with a snapshot.
+        // The apply thread applied and answered the first proposal. The second arrived in a snapshot.
         answered = [id(1)]
         attempts.applied(LogIndex(12))
-        attempts.askAgain()
+        attempts.retryParked()
         #expect(next() == [2])
-        // The core's word comes when this node is there already.
-        let news = conclude(2, committed(at: 12), applied: 12)
-        #expect(news == .mayBeInLog(id(2)))
-        attempts.askAgain()
+        // The core's result arrives after this node has already applied that index.
+        let update = conclude(2, committed(at: 12), applied: 12)
+        #expect(update == .mayBeInLog(id(2)))
+        attempts.retryParked()
         #expect(next() == [2])
     }
 
-    @Test("a batch ends when it is large enough, and what it has no room for comes first in the next")
+    @Test("a batch ends at its size limit, and the remainder starts the next one")
     mutating func batches() {
         attempts.add(ids(1...5))
         #expect(next() == [1, 2, 3])
@@ -102,7 +103,7 @@ struct OpenAttemptsTests {
         #expect(next() == [6])
     }
 
-    @Test("proposals end with their time, and it is known which are on their way")
+    @Test("proposals time out, and report whether they are in flight")
     mutating func overdue() {
         attempts.add(ids(1...3))
         #expect(next() == [1, 2, 3])
@@ -116,7 +117,7 @@ struct OpenAttemptsTests {
         #expect(attempts.takeOverdue(at: Instant(nanoseconds: 9_000)).isEmpty)
     }
 
-    @Test("many deadlines that are over take no room")
+    @Test("many expired deadlines do not accumulate")
     mutating func manyDeadlines() {
         for round in 0..<20 as Range<UInt64> {
             attempts.add(ids(round * 200 + 1...round * 200 + 200))

@@ -13,7 +13,7 @@ struct OpenProposalsTests {
     /// Opens a proposal of one byte.
     private mutating func open(_ number: UInt64) -> Bool { proposals.open(id(number), command(1), for: "client \(number)") }
 
-    @Test("no more than so many and so many bytes, but one of any size")
+    @Test("count and bytes are limited, but a single proposal may have any size")
     mutating func limits() {
         let isLargeTaken = proposals.open(id(1), command(50), for: "large")
         #expect(isLargeTaken)
@@ -28,7 +28,7 @@ struct OpenProposalsTests {
         #expect(proposals.count == 3)
     }
 
-    @Test("each client is answered once, and the command is there until then")
+    @Test("each client is answered once, and its command is kept until then")
     mutating func once() {
         #expect(open(1))
         #expect(proposals.command(of: id(1)) == command(1))
@@ -39,19 +39,19 @@ struct OpenProposalsTests {
         #expect(proposals.applied(id(2)) == nil, "of another node")
     }
 
-    @Test("who may have an attempt in the log is not told that nothing was done")
+    @Test("a proposal that may be in the log fails with an unknown outcome")
     mutating func unknown() {
         for number in 1...3 as ClosedRange<UInt64> { #expect(open(number)) }
-        proposals.mayBeInLog(id(1))
+        proposals.markMayBeInLog(id(1))
         #expect(proposals.giveUp(id(1), .unavailable, isInFlight: false)?.failure == .outcomeUnknown)
         #expect(proposals.giveUp(id(2), .unavailable, isInFlight: true)?.failure == .outcomeUnknown)
         #expect(proposals.giveUp(id(3), .unavailable, isInFlight: false)?.failure == .unavailable)
     }
 
-    @Test("when the node stops, each hears what is known of its own")
+    @Test("on shutdown, each client gets what is known about its proposal")
     mutating func all() {
         for number in 1...3 as ClosedRange<UInt64> { #expect(open(number)) }
-        proposals.mayBeInLog(id(1))
+        proposals.markMayBeInLog(id(1))
         let answers = proposals.giveUpAll(.stopping, inFlight: [id(2)]).sorted { $0.client < $1.client }
         #expect(answers.map(\.client) == ["client 1", "client 2", "client 3"])
         #expect(answers.map(\.failure) == [.outcomeUnknown, .outcomeUnknown, .stopping])

@@ -3,17 +3,17 @@ import Testing
 @testable import Raft
 @testable import Requests
 
-@Suite("Reads on their way")
+@Suite("Pending reads")
 struct PendingReadsTests {
     private var reads = PendingReads<Int>()
 
     private func read(_ number: Int) -> ClientRead<Int> { ClientRead(deadline: Instant(nanoseconds: UInt64(number) * 1_000), client: number) }
     private func at(_ nanoseconds: UInt64) -> Instant { Instant(nanoseconds: nanoseconds) }
 
-    @Test("a read goes ahead when the state has reached its index, and tells how new that is")
+    @Test("a read proceeds once the state reaches its index, and reports its freshness")
     mutating func ready() {
-        reads.ask([read(1), read(2)], under: Ticket(1), at: at(70))
-        reads.ask([read(3)], under: Ticket(2), at: at(80))
+        reads.add([read(1), read(2)], under: Ticket(1), at: at(70))
+        reads.add([read(3)], under: Ticket(2), at: at(80))
         reads.conclude(.ready([Ticket(1)], at: LogIndex(5)))
         reads.conclude(.ready([Ticket(2)], at: LogIndex(7)))
         #expect(reads.take(through: LogIndex(4)).isEmpty)
@@ -25,19 +25,19 @@ struct PendingReadsTests {
         #expect(reads.currentAsOf == at(80))
     }
 
-    @Test("what the core could not confirm is asked again")
+    @Test("a read that the core could not confirm is retried")
     mutating func failed() {
-        reads.ask([read(1)], under: Ticket(1), at: at(70))
+        reads.add([read(1)], under: Ticket(1), at: at(70))
         reads.conclude(.failed([Ticket(1)], .leaderChanged))
         #expect(reads.take(through: LogIndex(.max)).isEmpty)
         #expect(reads.takeParked().map(\.client) == [1])
         #expect(reads.takeParked().isEmpty)
     }
 
-    @Test("reads end with their time, whatever they wait for")
+    @Test("reads time out, whatever they are waiting for")
     mutating func overdue() {
-        reads.ask([read(1), read(5)], under: Ticket(1), at: at(70))
-        reads.ask([read(2)], under: Ticket(2), at: at(70))
+        reads.add([read(1), read(5)], under: Ticket(1), at: at(70))
+        reads.add([read(2)], under: Ticket(2), at: at(70))
         reads.conclude(.failed([Ticket(1)], .timedOut))
         reads.conclude(.ready([Ticket(2)], at: LogIndex(9)))
         #expect(reads.takeOverdue(at: at(999)).isEmpty)
@@ -47,27 +47,27 @@ struct PendingReadsTests {
     }
 }
 
-@Suite("What clients ask for until the driver looks")
+@Suite("Requests queued for the driver")
 struct NewRequestsTests {
-    private var new = NewRequests<Int>(readCountMax: 2)
+    private var requests = NewRequests<Int>(readCountMax: 2)
 
-    private mutating func read(_ number: Int) -> NewRequests<Int>.Added { new.add(ClientRead(deadline: .zero, client: number)) }
+    private mutating func read(_ number: Int) -> NewRequests<Int>.AddResult { requests.add(ClientRead(deadline: .zero, client: number)) }
 
-    @Test("the driver is woken once for all that it finds")
+    @Test("the driver is woken once per batch")
     mutating func wakes() {
-        #expect(new.add(ProposalID(high: 0, low: 1), deadline: .zero) == .first)
+        #expect(requests.add(ProposalID(high: 0, low: 1), deadline: .zero) == .first)
         #expect(read(1) == .more)
-        let batch = new.take()
+        let batch = requests.take()
         #expect(batch.proposals.count == 1 && batch.reads.map(\.client) == [1])
         #expect(read(2) == .first)
     }
 
-    @Test("more reads than there is room for are refused, and everything after the end")
+    @Test("reads over the limit are refused, and so is everything after closing")
     mutating func refuses() {
         #expect([read(1), read(2), read(3)] == [.first, .more, .refusedFull])
-        new.close()
+        requests.close()
         #expect(read(4) == .refusedClosed)
-        #expect(new.add(ProposalID(high: 0, low: 1), deadline: .zero) == .refusedClosed)
-        #expect(new.take().reads.count == 2)
+        #expect(requests.add(ProposalID(high: 0, low: 1), deadline: .zero) == .refusedClosed)
+        #expect(requests.take().reads.count == 2)
     }
 }

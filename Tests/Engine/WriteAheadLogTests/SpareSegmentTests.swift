@@ -5,9 +5,9 @@ import Testing
 
 @testable import WriteAheadLog
 
-@Suite("The file of the next segment")
+@Suite("Preallocating the next segment")
 struct SpareSegmentTests {
-    @Test func `is made while the second half of this one fills, so that no write waits for all of it`() throws {
+    @Test func `the spare is zeroed in steps while the second half of the current segment fills`() throws {
         let disk = SimulatedDisk()
         var settings = LogSettings()
         settings.segmentByteCount = 4 << 20

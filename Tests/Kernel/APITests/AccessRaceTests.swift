@@ -19,13 +19,13 @@ import Testing
 @testable import SecretsManager
 @testable import State
 
-@Suite("Rights that are taken away while calls go on", .timeLimit(.minutes(5)))
+@Suite("Permissions revoked during a call", .timeLimit(.minutes(5)))
 struct AccessRaceTests {
     private static let caller = "arn:aws:iam::123456789012:user/u"
     private static let account = AccountID(TestService.account) ?? .nobody
 
-    /// Ways to end the right of the user `u` to the secret `s`.
-    static let ends: [@Sendable (TestService) async throws -> Void] = [
+    /// Ways to revoke the access of user `u` to secret `s`.
+    static let revocations: [@Sendable (TestService) async throws -> Void] = [
         { service in try await service.changeIdentities { try $0.deleteInlinePolicy("p", on: .user("u")) } },
         { service in try await service.attach(Document.of(Document.statement("Deny", ["*"], principal: #"{"AWS":"\#(caller)"}"#)), to: "s") },
         { service in try await service.ok("TagResource", ["SecretId": "s", "Tags": [["Key": "closed", "Value": "yes"]]]) },
@@ -34,16 +34,16 @@ struct AccessRaceTests {
     private static let policy = Document.of(
         Document.statement(), Document.statement("Deny", ["*"], if: #"{"Null":{"aws:ResourceTag/closed":"false"}}"#))
 
-    @Test(arguments: ends.indices)
-    func `a write that is on its way is not done any more`(_ end: Int) async throws {
+    @Test(arguments: revocations.indices)
+    func `an in-flight write is refused after a revocation`(_ row: Int) async throws {
         let (held, gate) = AsyncStream<@Sendable () -> Void>.makeStream()
         let isHeld = Atomic<Bool>(false)
         let service = try TestService { log in
-            InterposedLog(log) { mutation, _, goOn in
+            InterposedLog(log) { mutation, _, proceed in
                 if case .putSecretValue? = mutation.command.value as? SecretCommand, !isHeld.exchange(true, ordering: .relaxed) {
-                    gate.yield(goOn)
+                    gate.yield(proceed)
                 } else {
-                    goOn()
+                    proceed()
                 }
                 return nil
             }
@@ -53,45 +53,45 @@ struct AccessRaceTests {
         let put = service.begin(
             "PutSecretValue", json: jsonText(["SecretId": "s", "SecretString": "late", "ClientRequestToken": newToken()]), as: user)
         var waiting = held.makeAsyncIterator()
-        let goOn = try #require(await waiting.next())
-        try await Self.ends[end](service)
-        goOn()
+        let proceed = try #require(await waiting.next())
+        try await Self.revocations[row](service)
+        proceed()
         #expect(try await put.get().refusal.type == "AccessDeniedException")
         #expect(try await service.stages("s").count == 1)
     }
 
     @Test(arguments: [false, true])
-    func `a write of the root is done only if its key still counts`(_ isActive: Bool) async throws {
+    func `a root write succeeds only if its key is still active`(_ isActive: Bool) async throws {
         let (held, gate) = AsyncStream<@Sendable () -> Void>.makeStream()
         let isHeld = Atomic<Bool>(false)
         let service = try TestService { log in
-            InterposedLog(log) { _, _, goOn in
-                if isHeld.exchange(true, ordering: .relaxed) { goOn() } else { gate.yield(goOn) }
+            InterposedLog(log) { _, _, proceed in
+                if isHeld.exchange(true, ordering: .relaxed) { proceed() } else { gate.yield(proceed) }
                 return nil
             }
         }
         let key = try #require(try service.store.accessKey(TestService.accessKeyID))
         async let answer = service.call("CreateSecret", json: jsonText(["Name": "s", "ClientRequestToken": newToken()]))
         var waiting = held.makeAsyncIterator()
-        let goOn = try #require(await waiting.next())
+        let proceed = try #require(await waiting.next())
         let change = PutAccessKey(id: TestService.accessKeyID, wrappedSecret: key.wrappedSecret, isActive: isActive)
         _ = try await service.services.handle.submit(mutation(.putAccessKey(change), in: service))
-        goOn()
+        proceed()
         let body = try await answer.body
         #expect(body.contains(isActive ? ":secret:s-" : "UnrecognizedClientException"))
     }
 
-    @Test func `tags and policies of other secrets hold no write up`() async throws {
+    @Test func `tag and policy changes on other secrets do not force a retry`() async throws {
         let (held, gate) = AsyncStream<@Sendable () -> Void>.makeStream()
         let putCount = Atomic<Int>(0)
         let service = try TestService { log in
-            InterposedLog(log) { mutation, _, goOn in
+            InterposedLog(log) { mutation, _, proceed in
                 guard case .putSecretValue? = mutation.command.value as? SecretCommand else {
-                    goOn()
+                    proceed()
                     return nil
                 }
                 putCount.add(1, ordering: .relaxed)
-                gate.yield(goOn)
+                gate.yield(proceed)
                 return nil
             }
         }
@@ -100,23 +100,23 @@ struct AccessRaceTests {
         let put = service.begin(
             "PutSecretValue", json: jsonText(["SecretId": "s", "SecretString": "new", "ClientRequestToken": newToken()]), as: user)
         var waiting = held.makeAsyncIterator()
-        let goOn = try #require(await waiting.next())
+        let proceed = try #require(await waiting.next())
         try await service.ok("TagResource", ["SecretId": "other", "Tags": [["Key": "closed", "Value": "yes"]]])
         try await service.attach(Document.of(Document.statement("Deny", ["*"], principal: #"{"AWS":"\#(Self.caller)"}"#)), to: "other")
-        goOn()
+        proceed()
         #expect(try await put.get().status == 200)
         #expect(putCount.load(ordering: .relaxed) == 1)
     }
 
-    /// The change is applied, and nobody can read it yet.
-    @Test func `an answer is not given by a policy that has changed`() async throws {
+    /// The policy change is applied, but not yet visible to readers.
+    @Test func `a read is not authorized by an outdated policy`() async throws {
         let service = try TestService()
         try await service.create("s")
         let user = try await service.makeUser("u")
         try await service.attach(Document.of(Document.statement(principal: #"{"AWS":"\#(Self.caller)"}"#)), to: "s")
-        let question = #"{"SecretId":"s"}"#
+        let request = #"{"SecretId":"s"}"#
         for _ in 0..<3 {
-            #expect(try await service.call("GetSecretValue", json: question, as: user).status == 200)
+            #expect(try await service.call("GetSecretValue", json: request, as: user).status == 200)
             try await service.storeAccessDays()
         }
         let key = SecretKey(account: Self.account, name: try #require(SecretName("s")))
@@ -128,22 +128,23 @@ struct AccessRaceTests {
                 middle.wait()
             }
         }
-        let read = service.begin("GetSecretValue", json: question, as: user)
+        let read = service.begin("GetSecretValue", json: request, as: user)
         try await service.eventLoop.submit {}.get()
         middle.signal()
         #expect(try await read.get().refusal.type == "AccessDeniedException")
     }
 
-    /// The right ends, then the value changes, and both become visible at once, in the middle of the read.
-    @Test func `a read that is under way does not see what came after`() async throws {
+    /// The revocation and a later value change become visible together, in the middle of the read.
+    @Test func `an in-flight read does not see a value written after the revocation`() async throws {
         let service = try TestService()
         try await service.create("s", "old")
         let user = try await service.makeUser("u", policy: Document.everything)
         _ = try await service.call("GetSecretValue", ["SecretId": "s"], as: user)
-        let (end, _) = try service.identityChange { try $0.deleteInlinePolicy("p", on: .user("u")) }
+        let (revocation, _) = try service.identityChange { try $0.deleteInlinePolicy("p", on: .user("u")) }
         let (first, second) = (try put("older", in: service), try put("new", in: service))
         let (entry, middle) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
-        // So that the three changes are applied in one go, with a stop behind the first: it is applied then, and nobody can read it yet.
+        // Blocks the applier so that the three changes form one batch, which pauses after the first change is applied
+        // but not yet visible.
         await withCheckedContinuation { entered in
             service.log.propose(mutation(.createAccount, in: service)) { _ in
                 entered.resume()
@@ -155,7 +156,7 @@ struct AccessRaceTests {
                 stopped.resume()
                 middle.wait()
             }
-            service.log.propose(end) { _ in }
+            service.log.propose(revocation) { _ in }
             service.log.propose(second) { _ in }
             entry.signal()
         }
@@ -170,8 +171,8 @@ struct AccessRaceTests {
         #expect(try await service.ok("GetSecretValue", ["SecretId": "s"]).string("SecretString") == "new")
     }
 
-    /// The right ends and the value changes between the look at the caller's rights and the snapshot.
-    @Test func `a read whose snapshot is newer than its rights is repeated`() async throws {
+    /// The revocation and the value change happen between the permission check and the snapshot.
+    @Test func `a read whose snapshot is newer than its permissions is retried`() async throws {
         let service = try TestService()
         try await service.create("s", "old")
         let user = try await service.makeUser("u", policy: Document.everything)
@@ -188,7 +189,7 @@ struct AccessRaceTests {
                 Call($0, from: principal, to: endpoint, at: now, on: eventLoop, services)
             }
             call.state.isCurrent = true
-            return Reply<OpenValue>.result { () throws(APIError) in
+            return Reply<DecryptedValue>.result { () throws(APIError) in
                 try services.authorizer.read(call.key(ofSecret: "s"), call, discarding: { _ in discarded.add(1, ordering: .relaxed) }) {
                     call, rights throws(APIError) in
                     for change in runs.add(1, ordering: .relaxed).newValue == 1 ? changes : [] {
@@ -213,7 +214,7 @@ struct AccessRaceTests {
         Mutation(account: Self.account, at: service.now, keyTerm: service.store.keyring.currentTerm, command: command)
     }
 
-    /// A new value of `s`, as PutSecretValue proposes it.
+    /// Builds the mutation that PutSecretValue would propose for a new value of `s`.
     private func put(_ value: String, in service: TestService) throws -> Mutation {
         let key = SecretKey(account: Self.account, name: try #require(SecretName("s")))
         let secret = try #require(try service.store.reference(at: SecretAddress(key: key)))
@@ -222,42 +223,42 @@ struct AccessRaceTests {
         return mutation(.putSecretValue(.init(secret: secret, version: version, stages: nil)), in: service)
     }
 
-    @Test func `a right that is given counts at once, also for a secret that was just read`() async throws {
+    @Test func `a new permission applies immediately, even to a secret that was just read`() async throws {
         let service = try TestService()
         try await service.create("s")
-        let question = #"{"SecretId":"s"}"#
+        let request = #"{"SecretId":"s"}"#
         let (user, reader) = (try await service.makeUser("u"), try await service.makeUser("r", policy: Document.everything))
         try await service.ok("GetSecretValue", ["SecretId": "s"])
-        for _ in 0..<2 { #expect(try await service.call("GetSecretValue", json: question, as: reader).status == 200) }
+        for _ in 0..<2 { #expect(try await service.call("GetSecretValue", json: request, as: reader).status == 200) }
         for _ in 0..<3 {
-            #expect(try await service.call("GetSecretValue", json: question, as: user).refusal.type == "AccessDeniedException")
+            #expect(try await service.call("GetSecretValue", json: request, as: user).refusal.type == "AccessDeniedException")
             try await service.attach(Document.of(Document.statement(principal: #"{"AWS":"\#(Self.caller)"}"#)), to: "s")
-            #expect(try await service.call("GetSecretValue", json: question, as: user).string("SecretString") == "value")
+            #expect(try await service.call("GetSecretValue", json: request, as: user).string("SecretString") == "value")
             try await service.ok("DeleteResourcePolicy", ["SecretId": "s"])
         }
     }
 
-    @Test func `a right that depends on the time ends in time, also for a secret that was just read`() async throws {
+    @Test func `a time-limited permission expires, even for a secret that was just read`() async throws {
         let service = try TestService()
         try await service.create("s")
-        let question = #"{"SecretId":"s"}"#
+        let request = #"{"SecretId":"s"}"#
         let policy = Document.of(Document.statement(if: #"{"DateLessThan":{"aws:CurrentTime":"2026-01-02T03:05:00Z"}}"#))
         let user = try await service.makeUser("u", policy: policy)
         try await service.ok("GetSecretValue", ["SecretId": "s"])
-        for _ in 0..<3 { #expect(try await service.call("GetSecretValue", json: question, as: user).status == 200) }
+        for _ in 0..<3 { #expect(try await service.call("GetSecretValue", json: request, as: user).status == 200) }
         service.advance(milliseconds: 60_000)
-        #expect(try await service.call("GetSecretValue", json: question, as: user).refusal.type == "AccessDeniedException")
+        #expect(try await service.call("GetSecretValue", json: request, as: user).refusal.type == "AccessDeniedException")
     }
 
-    @Test func `a secret that takes the name of another is decided about anew`() async throws {
+    @Test func `a write is authorized again if its secret is replaced under the same name`() async throws {
         let (held, gate) = AsyncStream<@Sendable () -> Void>.makeStream()
         let isHeld = Atomic<Bool>(false)
         let service = try TestService { log in
-            InterposedLog(log) { mutation, _, goOn in
+            InterposedLog(log) { mutation, _, proceed in
                 if case .putSecretValue? = mutation.command.value as? SecretCommand, !isHeld.exchange(true, ordering: .relaxed) {
-                    gate.yield(goOn)
+                    gate.yield(proceed)
                 } else {
-                    goOn()
+                    proceed()
                 }
                 return nil
             }
@@ -267,10 +268,10 @@ struct AccessRaceTests {
         let put = service.begin(
             "PutSecretValue", json: jsonText(["SecretId": "s", "SecretString": "late", "ClientRequestToken": newToken()]), as: user)
         var waiting = held.makeAsyncIterator()
-        let goOn = try #require(await waiting.next())
+        let proceed = try #require(await waiting.next())
         try await service.ok("DeleteSecret", ["SecretId": "s", "ForceDeleteWithoutRecovery": true])
         try await service.create("s", "value", ["Tags": [["Key": "closed", "Value": "yes"]]])
-        goOn()
+        proceed()
         #expect(try await put.get().refusal.type == "AccessDeniedException")
         #expect(try await service.ok("GetSecretValue", ["SecretId": "s"]).string("SecretString") == "value")
     }

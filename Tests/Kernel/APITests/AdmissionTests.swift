@@ -6,7 +6,7 @@ import Testing
 struct AdmissionTests {
     private let now = ContinuousClock.now
 
-    private func share(_ name: String) -> Share { Share(account: String(name.prefix(1)), caller: name) }
+    private func share(_ name: String) -> CallerShare { CallerShare(account: String(name.prefix(1)), caller: name) }
 
     private func queue(running: (Int, Int, Int) = (0, 0, 0), count: Int = 100, byteCount: Int = 1_000) -> FairQueue<String> {
         FairQueue(QueueLimits(running: running, waitingCount: count, waitingByteCount: byteCount, timeout: .seconds(5)))
@@ -32,12 +32,12 @@ struct AdmissionTests {
         #expect(order == ["a1", "b1", "a2", "b1", "a1", "a1", "a1"])
     }
 
-    @Test func `one caller leaves a turn for its account, and one account for the others`() {
+    @Test func `one caller cannot take all of its account's slots, nor one account all slots`() {
         var queue = queue(running: (1, 2, 3))
         #expect(["a1", "a1", "a2", "a3", "b1", "c1"].map { queue.startNow(for: share($0)) } == [true, false, true, false, true, false])
     }
 
-    @Test func `one caller may fill the queue, and gives way until the shares are equal`() {
+    @Test func `one caller may fill the queue, but is evicted until the shares are equal`() {
         var queue = queue(count: 4)
         #expect(add(Array(repeating: "a1", count: 5), to: &queue) == ["a1"])
         #expect(add(["a2"], to: &queue) == ["a1"])
@@ -45,7 +45,7 @@ struct AdmissionTests {
         #expect(add(["a1", "a2"], to: &queue) == ["a1", "a2"])
     }
 
-    @Test func `memory is taken from whoever holds most of it`() {
+    @Test func `memory is reclaimed from the caller that holds the most`() {
         var queue = queue()
         add(["a1", "a1"], byteCount: 450, to: &queue)
         #expect(add(Array(repeating: "a2", count: 11), byteCount: 10, to: &queue) == ["a1"])
@@ -61,21 +61,21 @@ struct AdmissionTests {
     }
 
     @Test func `all sessions of a role have one share, and each person has their own`() {
-        func share(_ name: String, person: String? = nil) -> Share {
+        func share(_ name: String, person: String? = nil) -> CallerShare {
             var session = Session(.role(id: "AROA1", name: "app"), name: name, issuedAt: 0, expiresAt: 1)
             session.signIn = person.map { Session.SignIn(id: [], account: "123456789012", person: $0, hasSecondFactor: false, endsAt: 1) }
-            return Share(of: Principal(.session(session), in: "123456789012", accessKeyID: name))
+            return CallerShare(of: Principal(.session(session), in: "123456789012", accessKeyID: name))
         }
         #expect(share("one") == share("two") && share("one", person: "ann") == share("two", person: "ann"))
         #expect(Set([share("one"), share("one", person: "ann"), share("one", person: "bob")]).count == 3)
     }
 
-    @Test func `throttling lasts after ten seconds, and ends with a pause`() {
+    @Test func `throttling is reported after ten seconds, and cleared by a pause`() {
         let (callers, root) = (ThrottledCallers(), Principal(rootOf: "123456789012", accessKeyID: "A"))
-        for second in [0, 6] { callers.note(root, action: "a", partition: "aws", at: now + .seconds(second)) }
-        #expect(callers.lasting(at: now + .seconds(11)).isEmpty)
-        callers.note(root, action: "b", partition: "aws", at: now + .seconds(12))
-        #expect(callers.lasting(at: now + .seconds(13)).map { [$0.name, $0.action] } == [[root.arn, "b"]])
-        #expect(callers.lasting(at: now + .seconds(23)).isEmpty)
+        for second in [0, 6] { callers.record(root, action: "a", partition: "aws", at: now + .seconds(second)) }
+        #expect(callers.persistentlyThrottled(at: now + .seconds(11)).isEmpty)
+        callers.record(root, action: "b", partition: "aws", at: now + .seconds(12))
+        #expect(callers.persistentlyThrottled(at: now + .seconds(13)).map { [$0.name, $0.action] } == [[root.arn, "b"]])
+        #expect(callers.persistentlyThrottled(at: now + .seconds(23)).isEmpty)
     }
 }

@@ -20,8 +20,8 @@ struct LargestRequestTests {
         "{" + members.map { "\(escaped($0.0)):\($0.1)" }.joined(separator: ",") + "}"
     }
 
-    /// CreateSecret with every member as long as it may be, every tag, and every character escaped. A `KmsKeyId` of that length passes below level
-    /// `sixth` alone.
+    /// Builds a CreateSecret request with every field at its maximum length, the maximum number of tags, and every
+    /// character escaped. A `KmsKeyId` this long is accepted only below level `v0_6`.
     private func request(_ value: (name: String, text: String)) -> String {
         func letters(_ count: Int, _ letter: String = "🔑") -> String { String(repeating: letter, count: count) }
         let tags = (0..<50).map { object([("Key", escaped("\($0 + 10)" + letters(126))), ("Value", escaped(letters(256)))]) }

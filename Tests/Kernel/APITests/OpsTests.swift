@@ -12,7 +12,7 @@ import Testing
 
 @Suite("Metrics for Prometheus")
 struct MetricsPageTests {
-    @Test("a page has a head for each metric, and labels that cannot break out")
+    @Test("each metric has a header, and label values are escaped")
     func page() {
         var page = MetricsPage()
         page.add("a_total", .counter, "Counts.", [(labels: [("name", "x\"y\\z\n")], value: 3), (labels: [("name", "b")], value: 4)])
@@ -31,7 +31,7 @@ struct MetricsPageTests {
                 """)
     }
 
-    @Test("a histogram has classes that include those before them, a sum in seconds and a count")
+    @Test("a histogram has cumulative buckets, a sum in seconds and a count")
     func histogram() {
         let durations = LatencyHistogram()
         for taken in [40_000, 300_000, 20_000_000_000] as [UInt64] { durations.record(nanoseconds: taken) }
@@ -47,7 +47,7 @@ struct MetricsPageTests {
         ] { #expect(lines.contains(line), "\(line)") }
     }
 
-    @Test("requests are counted by operation and outcome, also from many threads, and strangers' names are not taken over")
+    @Test("requests are counted by operation and outcome across threads, and unknown ones as other")
     func counters() async {
         let counters = RequestCounters(services: Conclave.services)
         let reads = counters.counts(of: GetSecretValue.self, in: .secretsManager)
@@ -70,7 +70,7 @@ struct MetricsPageTests {
             ])
     }
 
-    @Test("every operation has all its counters from the start, or the first errors would not be seen to grow")
+    @Test("all counters start at zero, so that the first errors show as an increase")
     func zeros() {
         let counters = RequestCounters(services: Conclave.services)
         let names = Conclave.services.flatMap { service in service.operations.map { "\(service.name) \($0.name)" } } + ["other other"]
@@ -95,15 +95,15 @@ struct OpsResponderTests {
         return connection.output
     }
 
-    /// HAProxy's `option httpchk GET /health`, a browser, Prometheus.
+    /// Requests as sent by HAProxy's `option httpchk GET /health`, a browser, and Prometheus.
     @Test(arguments: ["GET /health HTTP/1.0\r\n\r\n", "GET /health HTTP/1.0\r\nHost: h\r\n\r\n", "GET /health HTTP/1.1\r\nHost: h\r\n\r\n"])
-    func `health is told in every version`(request: String) throws {
+    func `health is served over HTTP 1.0 and 1.1`(request: String) throws {
         #expect(try answer(request).hasPrefix("HTTP/1.1 200 OK\r\n") && answer(request).hasSuffix("\r\n\r\n{}\n"))
         #expect(try answer(request, canServe: false).hasPrefix("HTTP/1.1 503 "))
     }
 
     @Test(arguments: ["/health", "/metrics"])
-    func `HEAD gets the status and the length, and no text`(path: String) throws {
+    func `HEAD returns the status and length without a body`(path: String) throws {
         for version in ["HTTP/1.0\r\n\r\n", "HTTP/1.1\r\nHost: h\r\n\r\n"] {
             let output = try answer("HEAD \(path) \(version)")
             #expect(output.hasPrefix("HTTP/1.1 200 OK\r\n") && output.hasSuffix("\r\n\r\n") && !output.contains("Content-Length: 0"))
@@ -112,7 +112,7 @@ struct OpsResponderTests {
     }
 
     @Test(arguments: ["POST", "PUT", "DELETE", "OPTIONS", "PATCH", "get"])
-    func `another method is told which ones there are`(method: String) throws {
+    func `other methods get 405 with an Allow header`(method: String) throws {
         let output = try answer("\(method) /health HTTP/1.1\r\nHost: h\r\n\r\n")
         #expect(output.hasPrefix("HTTP/1.1 405 ") && output.contains("\r\nAllow: GET, HEAD\r\n"))
     }

@@ -10,7 +10,7 @@ import Testing
 struct QueryServiceTests {
     private static let namespace = "https://sts.amazonaws.com/doc/2011-06-15/"
 
-    @Test func `GetCallerIdentity tells who signed`() async throws {
+    @Test func `GetCallerIdentity returns the signer`() async throws {
         let answer = try await TestService().query("Action=GetCallerIdentity&Version=2011-06-15")
         #expect(answer.status == 200 && answer.contentType == "text/xml")
         let result = "<Arn>arn:aws:iam::123456789012:root</Arn><UserId>123456789012</UserId><Account>123456789012</Account>"
@@ -29,14 +29,14 @@ struct QueryServiceTests {
         ("Version=2011-06-15", 400, "MissingAction", "The request has no parameter 'Action'."),
         ("", 400, "MissingAction", "The request has no parameter 'Action'."),
     ])
-    func `what names no action is refused in XML`(_ form: String, _ status: Int, _ code: String, _ message: String) async throws {
+    func `a missing or unknown action is refused in XML`(_ form: String, _ status: Int, _ code: String, _ message: String) async throws {
         let answer = try await TestService().query(form)
         #expect(answer.status == status && answer.contentType == "text/xml")
         #expect(
             answer.body.hasPrefix("<ErrorResponse><Error><Type>Sender</Type><Code>\(code)</Code><Message>\(message)</Message></Error><RequestId>"))
     }
 
-    @Test func `strangers get the names of this protocol`() async throws {
+    @Test func `unauthenticated requests get this protocol's error codes`() async throws {
         let service = try TestService()
         let form = "Action=GetCallerIdentity&Version=2011-06-15"
         let unsigned = try await service.send(
@@ -47,7 +47,7 @@ struct QueryServiceTests {
         #expect(forAnother.body.contains("Credential should be scoped to correct service: 'sts'."))
     }
 
-    @Test func `forms are read as browsers write them`() {
+    @Test func `forms are parsed as browsers encode them`() {
         func value(_ name: String, _ form: String) -> String? { QueryForm.value(of: name, in: form.utf8.span.bytes) }
         #expect(value("a", "a=1&a=2") == "1")
         #expect(value("b", "&&a=1&b=x%20y+z%2B%3D&") == "x y z+=")
@@ -59,17 +59,17 @@ struct QueryServiceTests {
         #expect(QueryForm.members(of: many.utf8.span.bytes) != nil && QueryForm.members(of: (many + "b").utf8.span.bytes) == nil)
     }
 
-    @Test func `text stays text in XML`() {
+    @Test func `text is escaped in XML`() {
         var xml = XMLWriter()
         xml.element("t", "<a href=\"x\">&amp;</a>\r\n\u{0}\u{1F}é")
         #expect(String(buffer: xml.finish()) == "<t>&lt;a href=&quot;x&quot;&gt;&amp;amp;&lt;/a&gt;&#xD;\n\u{FFFD}\u{FFFD}é</t>")
     }
 }
 
-@Suite("One path for every request", .timeLimit(.minutes(5)))
+@Suite("The shared request path", .timeLimit(.minutes(5)))
 struct RequestPathTests {
-    @Test func `a batch passes the read barrier once, and so does a read of what has just changed`() async throws {
-        let holder = Held()
+    @Test func `a batch, and a read after a write, each pass the read barrier once`() async throws {
+        let holder = LogHolder()
         let service = try TestService { inner in holder.keep(InterposedLog(inner)) }
         let log = try #require(holder.log.withLock { $0 })
         for name in ["a", "b", "c"] { try await service.create(name, name) }
@@ -81,24 +81,24 @@ struct RequestPathTests {
             before += 1
         }
 
-        let question = #"{"SecretId":"a"}"#
+        let request = #"{"SecretId":"a"}"#
         try await service.ok("GetSecretValue", ["SecretId": "a"])
         try await service.put("a", "new")
         before = log.barrierCount.load(ordering: .relaxed)
-        #expect(try await service.call("GetSecretValue", json: question).string("SecretString") == "new")
+        #expect(try await service.call("GetSecretValue", json: request).string("SecretString") == "new")
         #expect(log.barrierCount.load(ordering: .relaxed) == before + 1)
     }
 
-    @Test func `what others have just read is not told to a caller who may not read it`() async throws {
+    @Test func `a value that others just read is still denied to an unauthorized caller`() async throws {
         let service = try TestService()
         try await service.create("s", "value")
         let allowed = #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"secretsmanager:GetSecretValue","Resource":"*"}}"#
-        let (reader, stranger) = (try await service.makeUser("reader", policy: allowed), try await service.makeUser("stranger"))
-        let question = #"{"SecretId":"s"}"#
+        let (reader, unauthorized) = (try await service.makeUser("reader", policy: allowed), try await service.makeUser("stranger"))
+        let request = #"{"SecretId":"s"}"#
         try await service.ok("GetSecretValue", ["SecretId": "s"])
         for _ in 0..<3 {
-            #expect(try await service.call("GetSecretValue", json: question, as: reader).string("SecretString") == "value")
-            let refusal = try await service.call("GetSecretValue", json: question, as: stranger).refusal
+            #expect(try await service.call("GetSecretValue", json: request, as: reader).string("SecretString") == "value")
+            let refusal = try await service.call("GetSecretValue", json: request, as: unauthorized).refusal
             #expect(refusal.type == "AccessDeniedException")
             #expect(
                 refusal.message == "User: arn:aws:iam::123456789012:user/stranger is not authorized to perform: secretsmanager:GetSecretValue "

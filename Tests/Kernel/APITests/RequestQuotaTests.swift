@@ -13,7 +13,7 @@ struct RequestQuotaTests {
         Principal(.user(Principal.User(id: "AIDA\(name)", name: name)), in: "123456789012", accessKeyID: key)
     }
 
-    @Test func `each caller has a share of each second, whatever key it signs with`() {
+    @Test func `each caller has one per-second quota across all its keys`() {
         let quota = RequestQuota(perSecondMax: 2)
         #expect(quota.admits(user("ann"), at: second) && quota.admits(user("ann", key: "AKIA3"), at: second))
         #expect(!quota.admits(user("ann"), at: second.adding(milliseconds: 999)))
@@ -21,7 +21,7 @@ struct RequestQuotaTests {
         #expect(quota.admits(user("ann"), at: second.adding(milliseconds: 1_000)))
     }
 
-    @Test func `all sessions of a role share one`() {
+    @Test func `all sessions of a role share one quota`() {
         func session(_ name: String) -> Principal {
             let session = Session(.role(id: "AROA1", name: "app"), name: name, issuedAt: 0, expiresAt: 1)
             return Principal(.session(session), in: "123456789012", accessKeyID: "ASIA\(name)")
@@ -35,20 +35,20 @@ struct RequestQuotaTests {
         return Principal(.session(session), in: "123456789012", accessKeyID: "ASIA1")
     }
 
-    @Test func `each federated user of the root has its own`() {
+    @Test func `each federated user of the root has its own quota`() {
         let quota = RequestQuota(perSecondMax: 1)
         #expect(quota.admits(federated("a", of: nil), at: second) && quota.admits(federated("b", of: nil), at: second))
         #expect(!quota.admits(federated("a", of: nil), at: second))
     }
 
-    @Test func `a user shares its own with all whom it vouches for`() {
+    @Test func `a user shares its quota with its federated users`() {
         let quota = RequestQuota(perSecondMax: 2)
         let ann = Principal.User(id: "AIDAann", name: "ann")
         #expect(quota.admits(federated("a", of: ann), at: second) && quota.admits(user("ann"), at: second))
         #expect(!quota.admits(federated("b", of: ann), at: second))
     }
 
-    @Test func `the root of an account has no limit, and without a number nobody has one`() {
+    @Test func `the root is exempt, and a limit of zero disables the quota`() {
         let quota = RequestQuota(perSecondMax: 1)
         #expect((0..<3).allSatisfy { _ in quota.admits(root, at: second) })
         #expect((0..<3).allSatisfy { _ in RequestQuota(perSecondMax: 0).admits(user("ann"), at: second) })

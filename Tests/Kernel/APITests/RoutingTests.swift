@@ -133,7 +133,7 @@ struct RoutingTests {
 
     @Test func `a signature that does not match is logged once a second, with the Host that came and the hosts that are known`() {
         let lines = LogLines()
-        let mismatches = SignatureMismatches(knownHosts: { ["secrets.test", "127.0.0.1"] }, logger: Logger(label: "test") { _ in lines.handler })
+        let mismatches = SignatureMismatchLogger(knownHosts: { ["secrets.test", "127.0.0.1"] }, logger: Logger(label: "test") { _ in lines.handler })
         for _ in 0..<1_000 { withRequest(headers: [("Host", "upstream:8443")]) { mismatches.report($0) } }
         // A slow machine may need more than a second.
         #expect((1...100).contains(lines.entries.count))

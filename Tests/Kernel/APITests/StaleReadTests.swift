@@ -11,7 +11,7 @@ struct StaleReadTests {
     private let log: InterposedLog
 
     init() throws {
-        let holder = Held()
+        let holder = LogHolder()
         service = try TestService { inner in holder.keep(InterposedLog(inner)) }
         log = try #require(holder.log.withLock { $0 })
     }

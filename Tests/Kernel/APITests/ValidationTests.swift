@@ -169,8 +169,8 @@ struct ValidationTests {
 
     @Test(arguments: [("^([a-z]+-)+\\d+$", ["eu-west-1", "a-0"], ["eu-west", "eu-west-", "-1", "eu--1", "EU-west-1", "eu-west-1x", "1", ""])])
     func `the region pattern is AWS's`(_ text: String, _ good: [String], _ bad: [String]) {
-        #expect(Pattern.region.text == text)
-        for value in good { #expect(Pattern.region.matches(value.utf8)) }
-        for value in bad { #expect(!Pattern.region.matches(value.utf8)) }
+        #expect(ShapePattern.region.text == text)
+        for value in good { #expect(ShapePattern.region.matches(value.utf8)) }
+        for value in bad { #expect(!ShapePattern.region.matches(value.utf8)) }
     }
 }

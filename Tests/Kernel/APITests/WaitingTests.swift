@@ -8,32 +8,32 @@ import Testing
 @testable import Secrets
 @testable import State
 
-@Suite("Calls that wait for the state", .timeLimit(.minutes(5)))
+@Suite("Calls that wait for a state change", .timeLimit(.minutes(5)))
 struct WaitingTests {
-    /// No test should see the end of this, in milliseconds.
+    /// A timeout, in milliseconds, that no test should reach.
     private static let longWait = 40_000
 
-    private let looks = Looks()
+    private let checks = StateChecks()
     private let client = ClientPresence()
     private let service: TestService
 
     init() throws {
         let waiting = Service(
-            name: "test", format: .json(targetPrefix: "Test."), operations: [AwaitSecret.self], writes: .behindBarrier,
-            recorded: RecordedParameters(""), secretMembers: [], components: [Looks.self])
-        service = try TestService(extra: (waiting, looks))
+            name: "test", format: .json(targetPrefix: "Test."), operations: [AwaitSecret.self], writes: .afterBarrier,
+            recorded: RecordedParameters(""), secretMembers: [], components: [StateChecks.self])
+        service = try TestService(extra: (waiting, checks))
     }
 
-    /// Whether a wait finds a secret, and how long that takes.
+    /// Runs a waiting call and returns whether it found a secret and how long it took.
     ///
-    /// - Parameter meanwhile: Runs when the first look has found nothing.
+    /// - Parameter meanwhile: Runs after the first check has found nothing.
     private func wait(
         milliseconds: Int, outlivesClient: Bool = false, meanwhile: () async throws -> Void
     ) async throws -> (isFound: Bool?, time: Duration) {
         let start = ContinuousClock.now
         let answer = try service.begin(
             target: "Test.AwaitSecret", of: "test", ["Milliseconds": milliseconds, "OutlivesClient": outlivesClient], from: client)
-        for await _ in looks.stream { break }
+        for await _ in checks.stream { break }
         try await meanwhile()
         return (try await answer.get().json["Found"] as? Bool, .now - start)
     }
@@ -43,27 +43,27 @@ struct WaitingTests {
         #expect(end.isFound == true && end.time < .milliseconds(Self.longWait))
     }
 
-    @Test func `a commit of something else leaves it waiting until its deadline`() async throws {
+    @Test func `an unrelated commit leaves the call waiting until its deadline`() async throws {
         let end = try await wait(milliseconds: 300) { try await service.makeAccount(TestService.otherAccount) }
         #expect(end.isFound == false && end.time >= .milliseconds(300))
     }
 
-    @Test func `the wait ends when the client has gone`() async throws {
-        let end = try await wait(milliseconds: Self.longWait) { client.leave() }
+    @Test func `the wait ends when the client disconnects`() async throws {
+        let end = try await wait(milliseconds: Self.longWait) { client.markDisconnected() }
         #expect(end.isFound == false && end.time < .milliseconds(Self.longWait))
     }
 
     @Test func `a wait may outlive its client`() async throws {
         let end = try await wait(milliseconds: Self.longWait, outlivesClient: true) {
-            client.leave()
+            client.markDisconnected()
             try await service.create("a")
         }
         #expect(end.isFound == true && end.time < .milliseconds(Self.longWait))
     }
 }
 
-/// Tells the test of each look that ``AwaitSecret`` has taken at the state.
-private final class Looks: Component {
+/// Notifies the test each time ``AwaitSecret`` checks the state.
+private final class StateChecks: Component {
     let stream: AsyncStream<Void>
     let continuation: AsyncStream<Void>.Continuation
 
@@ -96,9 +96,9 @@ private enum AwaitSecret: API.Operation {
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
-        let looks = call.services.state.component(Looks.self)
+        let checks = call.services.state.component(StateChecks.self)
         return try call.wait(until: .now() + .milliseconds(input.milliseconds), endsWithClient: !input.outlivesClient) { store -> Bool? in
-            defer { looks.continuation.yield() }
+            defer { checks.continuation.yield() }
             return try store.secretCount() > 0 ? true : nil
         }.map { Output(isFound: $0 != nil) }
     }

@@ -10,11 +10,11 @@ import Testing
 @testable import Secrets
 @testable import State
 
-/// One that no other account gets.
+/// Returns an outcome that is unique to the account.
 private func outcome(for account: AccountID) -> Outcome { SecretName("\(account)").map { .failed(.secretAlreadyExists($0)) } ?? .done }
 
-/// Notes how many writes come together, and answers them last first: those for an odd account with a refusal.
-private final class GroupLog: ReplicatedLog {
+/// Records the size of each batch and completes its writes in reverse order. Writes for odd account numbers fail.
+private final class BatchRecordingLog: ReplicatedLog {
     let sizes = Mutex<[Int]>([])
     let isReadableNow = true
 
@@ -25,8 +25,8 @@ private final class GroupLog: ReplicatedLog {
     func propose(together mutations: [Mutation], completion: @escaping @Sendable (Int, Result<Outcome, ProposalFailure>) -> Void) {
         sizes.withLock { $0.append(mutations.count) }
         Task {
-            for (place, mutation) in mutations.enumerated().reversed() {
-                completion(place, mutation.account.rawValue.isMultiple(of: 2) ? .success(outcome(for: mutation.account)) : .failure(.overloaded))
+            for (index, mutation) in mutations.enumerated().reversed() {
+                completion(index, mutation.account.rawValue.isMultiple(of: 2) ? .success(outcome(for: mutation.account)) : .failure(.overloaded))
             }
         }
     }
@@ -34,11 +34,11 @@ private final class GroupLog: ReplicatedLog {
     func readBarrier(completion: @escaping @Sendable (Result<Void, ProposalFailure>) -> Void) { completion(.success(())) }
 }
 
-@Suite("Writes of one turn of an event loop", .timeLimit(.minutes(5)))
+@Suite("Write batching within one event loop tick", .timeLimit(.minutes(5)))
 struct WriteBatcherTests {
-    @Test("go to the log together, and each gets its own outcome", arguments: [(1, [1]), (32, [32]), (70, [32, 32, 6])])
+    @Test("writes are proposed together, and each gets its own outcome", arguments: [(1, [1]), (32, [32]), (70, [32, 32, 6])])
     func together(count: Int, sizes: [Int]) async throws {
-        let log = GroupLog()
+        let log = BatchRecordingLog()
         let service = try TestService { _ in log }
         let accounts = try (0..<count).map { try #require(AccountID("\(100_000_000_000 + $0)")) }
         let (cluster, now, eventLoop) = (service.services.state, service.now, service.eventLoop)
@@ -57,13 +57,13 @@ struct WriteBatcherTests {
         #expect(log.sizes.withLock { $0 } == sizes)
     }
 
-    @Test("a refusal does not wait for a write that hangs")
+    @Test("a refusal does not wait for a stalled write")
     func refusal() async throws {
         let held = Mutex<(@Sendable () -> Void)?>(nil)
         let service = try TestService { log in
-            InterposedLog(log) { mutation, _, goOn in
+            InterposedLog(log) { mutation, _, proceed in
                 guard mutation.command == .createAccount else { return .overloaded }
-                held.withLock { $0 = goOn }
+                held.withLock { $0 = proceed }
                 return nil
             }
         }

@@ -10,15 +10,15 @@ import Testing
 
 @testable import State
 
-/// Nodes of several versions speak and read these.
-@Suite("Bytes of joining, and of a node's own files")
+/// These formats must stay stable, because nodes of different versions exchange and read them.
+@Suite("Encoding of join messages and node files")
 struct FormatTests {
-    /// Length, then the bytes.
+    /// Encodes a length-prefixed field.
     private func field(_ bytes: some Collection<UInt8>) -> [UInt8] { [0, 0, UInt8(bytes.count >> 8), UInt8(bytes.count & 0xFF)] + bytes }
     private func field(_ text: String) -> [UInt8] { field(text.utf8) }
     private func number(_ number: UInt8) -> [UInt8] { [0, 0, 0, 0, 0, 0, 0, number] }
 
-    @Test func `a request to join and its answer`() throws {
+    @Test func `join request and grant have a fixed encoding`() throws {
         let secret = [UInt8](repeating: 0xAB, count: 32)
         let request = JoinRequest(
             secret: SecretBytes(copying: secret.span.bytes), certificateRequest: [1, 2, 3], name: nil, peerAddress: .of("a:1"),
@@ -39,14 +39,14 @@ struct FormatTests {
                 + field(node.encode()))
     }
 
-    @Test func `the number of a node's lives`() throws {
+    @Test func `the incarnation file has a fixed encoding`() throws {
         let directory = try TemporaryDirectory()
         _ = try IncarnationCounter.next(path: directory.path + "/incarnation")
         let checked = field("conclave-incarnation-1") + number(1)
         #expect(try [UInt8](directory.content()) == checked + SHA256.hash(checked.span.bytes).bytes)
     }
 
-    @Test func `the identity of a node`() throws {
+    @Test func `the node identity file has a fixed encoding`() throws {
         let directory = try TemporaryDirectory()
         let cluster = try TestCluster()
         let (identity, keyring) = (cluster.first, cluster.keyring)

@@ -11,7 +11,7 @@ import Testing
 @testable import State
 
 /// Threat model N66.
-@Suite("Pods join by the tokens of their service account", .timeLimit(.minutes(3)))
+@Suite("Pods join with their service account tokens", .timeLimit(.minutes(3)))
 struct PodTests {
     let cluster: TestCluster
 
@@ -23,7 +23,7 @@ struct PodTests {
         try cluster.apply(.pods(.trust(trust)))
     }
 
-    /// A token as Kubernetes writes it into a pod.
+    /// Returns a token like the one that Kubernetes mounts into a pod.
     private static func token(_ name: String = "conclave-1", uid: String = "u-1", _ change: (inout TokenMaker) -> Void = { _ in }) -> SecretBytes {
         SecretBytes(copying: text(name, uid: uid, change).utf8.span.bytes)
     }
@@ -39,7 +39,7 @@ struct PodTests {
         return maker.token
     }
 
-    /// - Parameter lost: Nodes that nobody hears any more.
+    /// - Parameter lost: The nodes that count as unreachable.
     private func join(
         as name: String = "conclave-1", at domain: String = "nodes", by token: SecretBytes = token(), key: PrivateKey? = nil, lost: Set<NodeID> = []
     ) async throws -> Result<NodeID, JoinError> {
@@ -64,7 +64,7 @@ struct PodTests {
 
     private var activeNodes: [NodeID] { get throws { try cluster.store.nodes().filter { $0.state == .active }.map(\.id) } }
 
-    @Test("a pod with the bundle of two authorities joins while the new one signs, also through a member with an old certificate")
+    @Test("a pod that trusts both CAs joins during a rotation, even through a member with an old certificate")
     func duringRotation() async throws {
         let next = try ClusterAuthority.make(keyring: cluster.keyring, now: TestCluster.nowSeconds, isSuccessor: true)
         try cluster.apply(.cluster(.authority(.begin(nextPEM: next.authorityPEM, sealedNextKey: next.sealedKey))))
@@ -87,24 +87,24 @@ struct PodTests {
         }
     }
 
-    @Test("a pod joins under its own name, once; a lost answer is given again")
+    @Test("a pod joins once under its own name, and a retry gets the same answer")
     func once() async throws {
         let key = try PrivateKey.generateP256()
         #expect(try await join(key: key) == .success(NodeID(2)))
         #expect(try cluster.store.node(NodeID(2))?.name == "conclave-1/u-1")
         #expect(try await join(key: key) == .success(NodeID(2)))
-        #expect(try await join(by: Self.token(uid: "u-2"), key: key) == .success(NodeID(2)), "the pod was made anew, with the same volume")
-        #expect(try await join(lost: [NodeID(2)]) == .failure(.refused(.podJoinedBefore)), "whoever else has its token is not let in")
+        #expect(try await join(by: Self.token(uid: "u-2"), key: key) == .success(NodeID(2)), "the pod was recreated with the same volume")
+        #expect(try await join(lost: [NodeID(2)]) == .failure(.refused(.podJoinedBefore)), "another holder of the token is refused")
         #expect(try activeNodes == [NodeID(1), NodeID(2)])
     }
 
-    @Test("a token is of no use under another pod's name")
+    @Test("a token is refused under another pod's name")
     func otherName() async throws {
         for name in ["conclave-2", "conclave-10", "conclave"] { #expect(try await join(as: name) == .failure(.refused(.podNameWrong))) }
         #expect(try activeNodes == [NodeID(1)])
     }
 
-    @Test("a pod takes the place of its lost predecessor, and never of one that answers")
+    @Test("a pod replaces its lost predecessor, but never a reachable one")
     func replacement() async throws {
         #expect(try await join() == .success(NodeID(2)))
         #expect(try await join(as: "conclave-2", by: Self.token("conclave-2", uid: "u-2")) == .success(NodeID(3)))
@@ -115,14 +115,14 @@ struct PodTests {
         #expect(try activeNodes == [1, 3, 4].map(NodeID.init))
     }
 
-    @Test("a node of another site is nobody's predecessor, even while nobody hears it")
+    @Test("a pod does not replace a node of another site, even an unreachable one")
     func otherSite() async throws {
         #expect(try await join(at: "site-b") == .success(NodeID(2)))
         #expect(try await join(at: "site-a", by: Self.token(uid: "u-2"), lost: [NodeID(2)]) == .failure(.refused(.podNameTaken)))
         #expect(try activeNodes == [NodeID(1), NodeID(2)])
     }
 
-    @Test("a token that was altered lets nobody in")
+    @Test("an altered token is refused")
     func alteredToken() async throws {
         let (wanted, own) = (Self.text("conclave-2").split(separator: "."), Self.text("conclave-1").split(separator: "."))
         let altered = [wanted[0], wanted[1], own[2]].joined(separator: ".")
@@ -130,7 +130,7 @@ struct PodTests {
         #expect(try activeNodes == [NodeID(1)])
     }
 
-    @Test("tokens of others let nobody in, and a stranger is not told why; the log is")
+    @Test("invalid tokens are refused, and only the log gives the reason")
     func refusedTokens() async throws {
         let now = TestCluster.nowSeconds
         let cases: [(reason: String, change: (inout TokenMaker) -> Void)] = [
@@ -138,10 +138,10 @@ struct PodTests {
             ("Token expired", { $0.claims["exp"] = "\(now - 301)" }),
             ("could not be validated", { $0.key = ProviderKey(rsaBitCount: 2_048) }),
             ("could not be validated", { $0.header["kid"] = #""two""# }),
-            ("its issuer is another", { $0.claims["iss"] = #""https://elsewhere.example""# }),
-            ("it is another service account's", { $0.claims["sub"] = #""system:serviceaccount:vault:default""# }),
-            ("it is another service account's", { $0.claims["sub"] = #""system:serviceaccount:elsewhere:conclave""# }),
-            ("it is not bound to a pod", { $0.claims["kubernetes.io"] = #"{"namespace":"vault"}"# }),
+            ("token issuer does not match the trusted issuer", { $0.claims["iss"] = #""https://elsewhere.example""# }),
+            ("token subject does not match the trusted service account", { $0.claims["sub"] = #""system:serviceaccount:vault:default""# }),
+            ("token subject does not match the trusted service account", { $0.claims["sub"] = #""system:serviceaccount:elsewhere:conclave""# }),
+            ("token is not bound to a pod", { $0.claims["kubernetes.io"] = #"{"namespace":"vault"}"# }),
         ]
         for (reason, change) in cases {
             #expect(try await join(by: Self.token("conclave-1", change)) == .failure(.refused(.podRefused)))

@@ -17,8 +17,8 @@ import Testing
 
 @Suite("A node with an audit trail")
 struct AnchorTests {
-    /// Nothing anchors by the clock here.
-    @Test("an anchor goes along with writes once there are enough receipts, and pays their debts")
+    /// No timer triggers an anchor in this test.
+    @Test("once there are enough receipts, a write carries an anchor that clears their pending records")
     func alongWithWrites() async throws {
         let disk = try TestCluster()
         let key = [UInt8]([7]).withUnsafeBytes { HMACKey($0.bytes) }
@@ -27,28 +27,28 @@ struct AnchorTests {
         let cluster = try TestCluster { $0.trail = trail }
         let node = try await cluster.start(1, founding: [1])
         try await node.beginAtNewestLevel()
-        trail.receipts.endTurn(at: .empty)
+        trail.receipts.endAnchor(at: .empty)
 
         func call(_ number: UInt64) async throws {
             let record = AuditRecord(AuditFields(.write, "X"), at: 1, request: AuditID(high: 0, low: number))
             var mutation = cluster.mutation(number)
-            mutation.origin = Origin(OpenRecord(record))
+            mutation.origin = Origin(AuditRecordBuilder(record))
             let result = await withCheckedContinuation { continuation in node.propose(together: [mutation]) { continuation.resume(returning: $1) } }
             #expect(result == .success(.done))
             #expect(try await trail.append(record, on: node.eventLoop).get())
             trail.receipts.add(record.request)
         }
-        func owed() async throws -> [UInt64] {
+        func pending() async throws -> [UInt64] {
             await node.everythingVisible()
-            return try cluster.store(node).auditDebts(of: node.id, limit: 999).compactMap(\.call?.request.low)
+            return try cluster.store(node).pendingAuditRecords(of: node.id, limit: 999).compactMap(\.call?.request.low)
         }
 
         let batch = Array(1...UInt64(Receipts.batchCount))
         for number in batch { try await call(number) }
-        #expect(try await owed() == batch)
+        #expect(try await pending() == batch)
         let head = trail.head
         try await call(100)
-        #expect(try await owed() == [100])
+        #expect(try await pending() == [100])
         #expect(try cluster.store(node).auditAnchor(of: node.id).head == head)
         await cluster.stop(node)
     }

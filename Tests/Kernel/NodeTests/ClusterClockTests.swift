@@ -9,9 +9,9 @@ import Testing
 private let minute: Int64 = 60_000
 private let day: Int64 = 86_400_000
 
-@Suite("The voters' clocks vote on a time")
+@Suite("Voting on the time")
 struct ClockTallyTests {
-    /// - Parameter minutes: How far the clock of each voter is off, from node 1 on; nil for one that does not answer.
+    /// - Parameter minutes: Each voter's clock offset, starting with node 1; nil for a voter that does not respond.
     private func verdicts(_ minutes: [Int64?]) -> [ClockVerdict] {
         let voters = minutes.indices.map { NodeID(UInt64($0 + 1)) }
         var tally = ClockTally(membership: Membership(voters: voters))
@@ -19,7 +19,7 @@ struct ClockTallyTests {
         return minutes.compactMap { $0 }.map { tally.verdict(on: $0 * minute) }
     }
 
-    @Test("a clock is wrong when it is more than five minutes from a majority, ahead or behind")
+    @Test("a clock more than five minutes ahead of or behind the majority is wrong")
     func majority() {
         #expect(verdicts([0, 0, 5]) == [.confirmed, .confirmed, .confirmed])
         #expect(verdicts([0, 0, 6]) == [.confirmed, .confirmed, .wrong])
@@ -27,7 +27,7 @@ struct ClockTallyTests {
         #expect(verdicts([0, 0, 0, 60, 60]) == [.confirmed, .confirmed, .confirmed, .wrong, .wrong])
     }
 
-    @Test("one voter is its own majority, and two need each other")
+    @Test("a single voter confirms itself, and two voters must agree")
     func small() {
         #expect(verdicts([1_000_000]) == [.confirmed])
         #expect(verdicts([0, 4]) == [.confirmed, .confirmed])
@@ -35,7 +35,7 @@ struct ClockTallyTests {
         #expect(verdicts([0, 6]) == [.disputed, .disputed])
     }
 
-    @Test("without a majority for any clock none is called wrong, so that somebody can lead")
+    @Test("without a majority no clock counts as wrong, so that a node can still lead")
     func dispute() {
         #expect(verdicts([0, 60, nil]) == [.disputed, .disputed])
         #expect(verdicts([0, 60, 120]) == [.disputed, .disputed, .disputed])
@@ -53,7 +53,7 @@ struct ClockTallyTests {
 
 @Suite("A node checks its clock against its peers'")
 struct ClusterClockTests {
-    /// Node 1 of three, whose two clocks the test moves.
+    /// Simulates node 1 of three. The test controls its wall clock and its monotonic clock.
     private final class Machine: Sendable {
         static let start: Int64 = 20_000 * day
         static let membership = Membership(voters: [NodeID(1), NodeID(2), NodeID(3)])
@@ -64,16 +64,16 @@ struct ClusterClockTests {
         var trueTime: Timestamp { Timestamp(millisecondsSince1970: Self.start + reading.withLock { $0.monotonic }) }
         var decided: [ClockVerdict] { decisions.withLock { $0 } }
 
-        func boot(hearing peers: [UInt64]) -> ClusterClock {
+        func boot(connectedTo peers: [UInt64]) -> ClusterClock {
             let clock = ClusterClock(of: NodeID(1)) { self.reading.withLock { $0 } }
-            clock.follow(Self.membership)
-            for peer in peers { clock.note(trueTime, of: NodeID(peer)) }
+            clock.updateMembership(Self.membership)
+            for peer in peers { clock.recordPeerTime(trueTime, of: NodeID(peer)) }
             return clock
         }
 
         func jump(_ milliseconds: Int64) { reading.withLock { $0.wall += milliseconds } }
 
-        func pass(_ milliseconds: Int64) {
+        func advance(_ milliseconds: Int64) {
             reading.withLock { $0 = ClusterClock.Reading(wall: $0.wall + milliseconds, monotonic: $0.monotonic + milliseconds) }
         }
 
@@ -86,10 +86,10 @@ struct ClusterClockTests {
 
     private let machine = Machine()
 
-    @Test("a jump shows in the next reading, before any peer has answered again", arguments: [8 * day, -8 * day])
+    @Test("a clock jump is detected at the next reading, without new peer responses", arguments: [8 * day, -8 * day])
     func jump(by milliseconds: Int64) {
-        let clock = machine.boot(hearing: [2, 3])
-        machine.pass(900)
+        let clock = machine.boot(connectedTo: [2, 3])
+        machine.advance(900)
         #expect(clock.verdict == .confirmed)
         machine.jump(milliseconds)
         #expect(clock.verdict == .wrong)
@@ -98,47 +98,47 @@ struct ClusterClockTests {
         #expect(clock.verdict(on: machine.trueTime) == .wrong)
     }
 
-    @Test("a time that was read during a jump is refused after the clock is right again")
+    @Test("a time read during a jump is still refused after the clock recovers")
     func staleReading() {
-        let clock = machine.boot(hearing: [2, 3])
+        let clock = machine.boot(connectedTo: [2, 3])
         #expect(clock.verdict(on: machine.trueTime.adding(days: 8)) == .wrong)
         #expect(clock.verdict(on: machine.trueTime) == .confirmed)
     }
 
-    @Test("nothing is confirmed at the start; who waits is told when enough peers have answered", arguments: [Int64(0), 8 * day])
+    @Test("the clock starts unconfirmed, and waiters are notified once enough peers respond", arguments: [Int64(0), 8 * day])
     func start(off milliseconds: Int64) {
         machine.jump(milliseconds)
-        let clock = machine.boot(hearing: [])
+        let clock = machine.boot(connectedTo: [])
         machine.wait(for: clock)
         #expect(clock.verdict == .unconfirmed)
         #expect(clock.trustedNow == nil)
         #expect(!clock.isPlausible)
         #expect(machine.decided.isEmpty)
-        for peer in [NodeID(2), NodeID(3)] { clock.note(machine.trueTime, of: peer) }
+        for peer in [NodeID(2), NodeID(3)] { clock.recordPeerTime(machine.trueTime, of: peer) }
         #expect(machine.decided == [milliseconds == 0 ? .confirmed : .wrong])
         #expect(clock.trustedNow == machine.trueTime)
     }
 
-    @Test("a wait ends at its deadline, and when the node stops")
+    @Test("a wait ends at its deadline or when the node stops")
     func deadline() {
-        let clock = machine.boot(hearing: [])
+        let clock = machine.boot(connectedTo: [])
         machine.wait(for: clock, untilSecond: 15)
         machine.wait(for: clock, untilSecond: 60)
-        machine.pass(15_000)
-        clock.follow(Machine.membership)
+        machine.advance(15_000)
+        clock.updateMembership(Machine.membership)
         #expect(machine.decided == [.unconfirmed])
         clock.close()
         machine.wait(for: clock)
         #expect(machine.decided == [.unconfirmed, .unconfirmed, .unconfirmed])
     }
 
-    @Test("peers that are lost or silent confirm nothing, and the time that they confirmed goes on")
+    @Test("lost or silent peers confirm nothing, and the last confirmed time keeps advancing")
     func silence() {
-        let clock = machine.boot(hearing: [2, 3])
-        clock.note(nil, of: NodeID(2))
+        let clock = machine.boot(connectedTo: [2, 3])
+        clock.recordPeerTime(nil, of: NodeID(2))
         #expect(clock.verdict == .confirmed)
-        machine.pass(minute)
-        clock.follow(Machine.membership)
+        machine.advance(minute)
+        clock.updateMembership(Machine.membership)
         #expect(clock.verdict == .unconfirmed)
         machine.jump(day)
         #expect(clock.now == machine.trueTime)
@@ -146,20 +146,20 @@ struct ClusterClockTests {
 
     @Test("of two clocks in dispute, the one that has not jumped stays plausible")
     func dispute() {
-        let clock = machine.boot(hearing: [2])
-        clock.note(machine.trueTime.adding(days: 1), of: NodeID(2))
+        let clock = machine.boot(connectedTo: [2])
+        clock.recordPeerTime(machine.trueTime.adding(days: 1), of: NodeID(2))
         #expect(clock.verdict == .disputed)
         #expect(clock.isPlausible)
         machine.jump(-day)
         #expect(!clock.isPlausible)
     }
 
-    @Test("when the majority sets its clocks, its new time holds")
+    @Test("when the majority changes its clocks, the new time is accepted")
     func majorityMoves() {
-        let clock = machine.boot(hearing: [2, 3])
+        let clock = machine.boot(connectedTo: [2, 3])
         let later = machine.trueTime.adding(days: 1)
         machine.jump(day)
-        clock.note(later, of: NodeID(2))
+        clock.recordPeerTime(later, of: NodeID(2))
         #expect(clock.verdict == .confirmed)
         #expect(clock.now == later)
         #expect(clock.reports[NodeID(3)]?.verdict == .wrong)

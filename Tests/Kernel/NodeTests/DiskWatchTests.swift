@@ -6,12 +6,12 @@ import Testing
 struct DiskWatchTests {
     private func events(_ silences: [Double]) -> [DiskWatch.Event?] {
         var watch = DiskWatch()
-        return silences.map { watch.look(silence: $0) }
+        return silences.map { watch.sample(stallSeconds: $0) }
     }
 
     @Test("it is told once that it hangs, and once that it works again")
     func hangs() {
-        #expect(events([0, 4.9, 5.9, 6.9, 7.9, 0.1, 0]) == [nil, nil, nil, .hangs, nil, .worksAgain, nil])
+        #expect(events([0, 4.9, 5.9, 6.9, 7.9, 0.1, 0]) == [nil, nil, nil, .hangs, nil, .recovered, nil])
     }
 
     @Test("a process that was stopped for a while says nothing of its disk")
@@ -25,7 +25,7 @@ struct SlowWritesTests {
     private let writeOfThreeSeconds = [0.2, 1.2, 2.2]
 
     private func isSlow(after samples: [Double]) -> Bool {
-        var writes = SlowWrites()
+        var writes = SlowWriteTracker()
         for seconds in samples { writes.sample(seconds) }
         return writes.isDiskSlow
     }

@@ -9,7 +9,7 @@ import Testing
 
 @testable import State
 
-@Suite("Bytes of memberships and of known nodes")
+@Suite("Encoding of memberships and known nodes")
 struct FormatTests {
     private static let bytes: [UInt8] = [
         1, // format
@@ -19,7 +19,7 @@ struct FormatTests {
         0, 1, 0, 0, 0, 0, 0, 0, 0, 4, // learners
     ]
 
-    @Test func `a membership in the state`() {
+    @Test func `a membership has a fixed encoding`() {
         let membership = Membership(voters: [NodeID(1), NodeID(258)], outgoing: [NodeID(3)], learners: [NodeID(4)], generation: 9, featureLevel: 2)
         #expect(membership.encoded == Self.bytes)
         #expect(Membership(encoded: Self.bytes) == membership)
@@ -30,9 +30,9 @@ struct FormatTests {
         #expect(Membership(encoded: learnerVotes) == nil)
     }
 
-    @Test func `the file of known nodes, and that damage to it is told in words`() throws {
+    @Test func `the known-nodes file has a fixed encoding, and damage is reported`() throws {
         let path = FileManager.default.temporaryDirectory.appendingPathComponent("nodes-" + Keyring.randomIdentifier()).path
-        defer { try? FileManager.default.removeItem(atPath: path) } // a leftover in the temporary folder harms nobody
+        defer { try? FileManager.default.removeItem(atPath: path) } // a leftover temporary file is harmless
         #expect(try KnownNodes.read(path) == [])
         let address = try #require(NodeAddress("a:1"))
         let node = NodeRecord(
@@ -43,7 +43,7 @@ struct FormatTests {
         let file = Array("conclave-nodes-1\n".utf8) + row + row
         #expect(try [UInt8](Data(contentsOf: URL(fileURLWithPath: path))) == file)
         #expect(try KnownNodes.read(path) == [node, node])
-        // A file that ends between two nodes is a file of fewer.
+        // A file truncated at a row boundary is a valid file with fewer nodes, so those lengths are skipped.
         for count in file.indices where (count - "conclave-nodes-1\n".utf8.count) % row.count != 0 {
             try Data(file[..<count]).write(to: URL(fileURLWithPath: path))
             #expect(throws: NodeProblem.self) { try KnownNodes.read(path) }

@@ -8,7 +8,8 @@ import Testing
 
 @Suite("An idle node")
 struct IdleWorkTests {
-    /// Counts what an event loop runs, in ticks that began after the last ``restart()``: a busy loop tells of a tick long after its first task.
+    /// Counts the tasks that an event loop runs in ticks that began after the last ``restart()``. Earlier ticks are
+    /// ignored because a busy loop reports a tick long after its first task.
     private final class TaskCount: NIOEventLoopMetricsDelegate {
         private let count = Mutex((tasks: 0, since: NIODeadline.now()))
         var value: Int { count.withLock { $0.tasks } }
@@ -20,8 +21,9 @@ struct IdleWorkTests {
 
     private static let heartbeat: Int64 = 5
 
-    /// SwiftNIO runs a cancelled task all the same when the loop has taken it out already: with what came before it, and both were due.
-    @Test("works as much after steps that met a timer whose time had come as before them")
+    /// SwiftNIO still runs a cancelled task if the loop has already dequeued it, which happens when it is due in the
+    /// same batch as an earlier task.
+    @Test("idle work does not grow after steps that coincide with a due timer")
     func afterLoad() async throws {
         let tasks = TaskCount()
         let cluster = try TestCluster(on: MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: tasks)) {
@@ -30,8 +32,9 @@ struct IdleWorkTests {
         let node = try await cluster.start(1, founding: [1])
         try await TestCluster.until("it leads") { node.board.facts.role == .leader }
 
-        /// In 50 heartbeats, as a timer of the same loop counts them: a slow machine slows both.
-        func work() async throws -> Int {
+        /// Counts the tasks run during 50 heartbeats. A timer on the same loop counts the heartbeats, so a slow machine
+        /// slows both.
+        func countTasks() async throws -> Int {
             tasks.restart()
             let done = node.eventLoop.makePromise(of: Void.self)
             let beats = Atomic<Int>(0)
@@ -43,17 +46,17 @@ struct IdleWorkTests {
             try await done.futureResult.get()
             return tasks.value
         }
-        let before = try await work()
+        let before = try await countTasks()
         for _ in 0..<50 {
             try await node.eventLoop.flatSubmit {
                 let due = NIODeadline.now() + .milliseconds(Self.heartbeat + 1)
                 while NIODeadline.now() < due {}
-                // A step at the head of the next batch, which has the timer in it, too.
+                // Runs a step at the start of the next batch, which also contains the timer.
                 return node.eventLoop.submit { node.connectionChanged(to: NodeID(9), isUp: true) }
             }.get()
         }
-        let after = try await work()
-        // Each of the steps left a timer more behind, which ran with every heartbeat.
+        let after = try await countTasks()
+        // If each step leaked a timer, those timers would all run with every heartbeat.
         #expect(after < 3 * before, "\(before) tasks before, \(after) after")
         await cluster.stop(node)
     }

@@ -13,10 +13,10 @@ struct RekeyPlanTests {
     }
 
     private func next(_ phase: Rekeying.Phase, ownTerm: UInt32 = 4, awaited: [NodeID] = []) -> RekeyCommand? {
-        RekeyPlan.next(state(phase), ownTerm: ownTerm, awaited: awaited, nextNode: NodeID(9))
+        RekeyPlan.next(state(phase), ownTerm: ownTerm, pendingNodes: awaited, nextNode: NodeID(9))
     }
 
-    @Test func noTermGetsKeysTwice() {
+    @Test func keyTermIsNeverReused() {
         #expect(next(.idle) == nil)
         #expect(next(.asked) == .reserve(term: 5))
         #expect(next(.spreading, ownTerm: 3) == .reserve(term: 5))
@@ -26,7 +26,7 @@ struct RekeyPlanTests {
     @Test(arguments: [Rekeying.Phase.spreading, .rewrapping, .retiring, .cutting, .forgetting])
     func aPhaseWaitsForEveryMember(phase: Rekeying.Phase) {
         let (done, behind, silent) = (NodeID(1), NodeID(2), NodeID(3))
-        #expect(RekeyPlan.awaited(in: state(phase), members: [silent, done, behind, silent], through: [done: 70, behind: 60]) == [behind, silent])
+        #expect(RekeyPlan.pendingNodes(in: state(phase), members: [silent, done, behind, silent], through: [done: 70, behind: 60]) == [behind, silent])
         #expect(next(phase, awaited: [silent]) == nil)
         #expect(next(phase) == .advance(from: 70, nextNode: NodeID(9)))
     }

@@ -4,26 +4,26 @@ import Testing
 
 @testable import Node
 
-@Suite("A state that differs is found")
+@Suite("Detection of diverged state")
 struct StateHashesTests {
-    private func told(_ texts: [UInt64: String]) -> StateHashes {
+    private func makeHashes(_ texts: [UInt64: String]) -> StateHashes {
         let hashes = StateHashes()
         for (index, text) in texts.sorted(by: { $0.key < $1.key }) { hashes.add(SHA256.hash(text.utf8.span.bytes), at: index) }
         return hashes
     }
 
-    @Test("by the node that is alone with it, at the first entry where it is")
-    func alone() {
-        let good = told([64: "a", 128: "b", 192: "c"])
-        let bad = told([64: "a", 128: "x", 192: "y"])
+    @Test("a node that disagrees with the majority finds the first differing entry")
+    func loneDivergence() {
+        let good = makeHashes([64: "a", 128: "b", 192: "c"])
+        let bad = makeHashes([64: "a", 128: "x", 192: "y"])
         #expect(bad.divergence(from: [good.all, good.all], voterCount: 3) == 128)
         #expect(good.divergence(from: [good.all, bad.all], voterCount: 3) == nil)
         #expect(good.divergence(from: [good.all, good.all], voterCount: 3) == nil)
     }
 
-    @Test("by the checksums of the rows, at the latest entry that both have marked")
+    @Test("row checksums are compared at the latest entry that both nodes have recorded")
     func checksums() {
-        let (own, peer) = (told([64: "a"]), told([64: "a"]))
+        let (own, peer) = (makeHashes([64: "a"]), makeHashes([64: "a"]))
         own.add(checksum: 1, at: 70, isPeriodic: false)
         peer.add(checksum: 1, at: 71, isPeriodic: false)
         #expect(own.compare(changes: peer.all, checksums: peer.recentChecksums) == nil)
@@ -35,11 +35,11 @@ struct StateHashesTests {
         #expect(own.divergence(fromChecksums: [peer.recentChecksums, peer.recentChecksums], voterCount: 3) == 80)
     }
 
-    @Test("not while those who say so are no majority, or do not agree, or speak of other entries")
+    @Test("no divergence is reported unless a majority agrees on the same entry")
     func noMajority() {
-        let mine = told([64: "a"])
-        #expect(mine.divergence(from: [told([64: "x"]).all], voterCount: 3) == nil)
-        #expect(mine.divergence(from: [told([64: "x"]).all, told([64: "y"]).all], voterCount: 3) == nil)
-        #expect(mine.divergence(from: [told([128: "x"]).all, told([128: "x"]).all], voterCount: 3) == nil)
+        let mine = makeHashes([64: "a"])
+        #expect(mine.divergence(from: [makeHashes([64: "x"]).all], voterCount: 3) == nil)
+        #expect(mine.divergence(from: [makeHashes([64: "x"]).all, makeHashes([64: "y"]).all], voterCount: 3) == nil)
+        #expect(mine.divergence(from: [makeHashes([128: "x"]).all, makeHashes([128: "x"]).all], voterCount: 3) == nil)
     }
 }

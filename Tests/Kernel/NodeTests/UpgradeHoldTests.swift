@@ -3,36 +3,36 @@ import Testing
 
 @testable import Node
 
-@Suite("An upgrade is held or not")
+@Suite("Upgrade holds")
 struct UpgradeHoldTests {
-    @Test("the operator's last word counts, whichever node he said it to, and though clocks differ")
-    func lastWord() {
+    @Test("the operator's latest setting wins, on any node and despite clock skew")
+    func latestSettingWins() {
         var (first, second) = (UpgradeHold(), UpgradeHold())
-        func meet() {
+        func exchange() {
             first.merge(second)
             second.merge(first)
             #expect(first == second)
         }
-        first.say(true, at: 5_000)
-        meet()
+        first.setHeld(true, at: 5_000)
+        exchange()
         #expect(second.isHeld)
-        second.say(false, at: 1_000)
-        meet()
+        second.setHeld(false, at: 1_000)
+        exchange()
         #expect(!first.isHeld)
-        // To one that was away meanwhile.
+        // The operator sets the hold on a node that was disconnected in the meantime.
         var away = UpgradeHold()
-        away.say(true, at: 9_000)
+        away.setHeld(true, at: 9_000)
         first.merge(away)
         #expect(first.isHeld)
     }
 
-    @Test("it is there after a restart, and a damaged file is not taken for a word")
+    @Test("a hold survives a restart, and a damaged file is an error")
     func file() throws {
         let path = FileManager.default.temporaryDirectory.appendingPathComponent("hold-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: path) }
         #expect(try UpgradeHold.read(path) == UpgradeHold())
         var hold = UpgradeHold()
-        hold.say(true)
+        hold.setHeld(true)
         try hold.write(to: path)
         #expect(try UpgradeHold.read(path) == hold)
         for damaged in ["", "{}"] {
@@ -41,21 +41,21 @@ struct UpgradeHoldTests {
         }
     }
 
-    @Test("what a full disk refused is true at once, and written down when another node says it again")
+    @Test("with a full disk, a peer's hold applies at once and is stored when the peer repeats it")
     func fullDisk() throws {
         let directory = FileManager.default.temporaryDirectory.appendingPathComponent("hold-\(UUID().uuidString)").path
         let path = directory + "/upgrade-hold"
-        var kept = try KeptHold(path: path)
-        #expect(throws: (any Error).self) { try kept.say(true) }
-        #expect(!kept.latest.isHeld)
-        var word = UpgradeHold()
-        word.say(true)
-        // No directory takes no file, as a full disk does.
-        #expect(throws: (any Error).self) { try kept.hear(word) }
-        #expect(kept.latest == word)
+        var store = try UpgradeHoldStore(path: path)
+        #expect(throws: (any Error).self) { try store.setHeld(true) }
+        #expect(!store.latest.isHeld)
+        var peerHold = UpgradeHold()
+        peerHold.setHeld(true)
+        // The missing directory makes writes fail, which simulates a full disk.
+        #expect(throws: (any Error).self) { try store.merge(peerHold) }
+        #expect(store.latest == peerHold)
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: false)
         defer { try? FileManager.default.removeItem(atPath: directory) }
-        try kept.hear(word)
-        #expect(try UpgradeHold.read(path) == word)
+        try store.merge(peerHold)
+        #expect(try UpgradeHold.read(path) == peerHold)
     }
 }

@@ -8,23 +8,23 @@ import Testing
 
 private let cluster = ["endpoint-url": "https://c.example:8443", "region": "eu-central-1"]
 
-private func source(_ flags: [String: String] = [:], _ variables: [String: String] = [:], file: String? = nil) throws(CommandFailure) -> ClientSource
+private func source(_ flags: [String: String] = [:], _ variables: [String: String] = [:], file: String? = nil) throws(CommandFailure) -> ClientSettingsSource
 {
-    let file = try file.map { text throws(CommandFailure) in try AgentFile(text, path: "/a.yaml") }
-    return ClientSource(flags: flags, variable: { variables[$0] }, file: file)
+    let file = try file.map { text throws(CommandFailure) in try AgentConfigFile(text, path: "/a.yaml") }
+    return ClientSettingsSource(flags: flags, variable: { variables[$0] }, file: file)
 }
 
 private func refusal(_ flags: [String: String] = [:], _ variables: [String: String] = [:], file: String? = nil, secrets: [String] = []) -> String? {
     do throws(CommandFailure) {
         let source = try source(flags.merging(["token-file": "/t"]) { given, _ in given }, variables, file: file)
-        _ = (try ClientSettings(source), try AgentDuties(source, flags: FileFlags(secrets: secrets)))
+        _ = (try ClientSettings(source), try AgentSettings(source, flags: FileFlags(secrets: secrets)))
     } catch { return error.description }
     return nil
 }
 
-@Suite("Settings of the agent")
+@Suite("Agent settings")
 struct AgentSettingsTests {
-    @Test("the flag wins over the variable, the variable over the file; AWS's variables count")
+    @Test("flags override variables, variables override the file, and AWS variables apply")
     func precedence() throws {
         let file = "endpoint-url: https://f:1\nregion: f\nca-bundle: /f"
         let variables = ["AWS_ENDPOINT_URL": "https://v:1", "AWS_REGION": "v", "HOME": "/h"]
@@ -33,7 +33,7 @@ struct AgentSettingsTests {
         #expect(try ClientSettings(try source(["endpoint-url": "https://c"], ["AWS_DEFAULT_REGION": "d", "HOME": "/h"])).region == "d")
     }
 
-    @Test("what is given nearest says who the agent is; among variables a key comes first, as with AWS's tools")
+    @Test("the identity comes from the highest-priority source; among variables an access key wins, as in AWS's tools")
     func identity() throws {
         let all = ["AWS_ACCESS_KEY_ID": "A", "AWS_WEB_IDENTITY_TOKEN_FILE": "/t", "AWS_PROFILE": "p", "HOME": "/h"]
         func identity(_ flags: [String: String], without names: [String] = [], file: String? = nil) throws -> ClientIdentity {
@@ -51,14 +51,14 @@ struct AgentSettingsTests {
     }
 
     @Test(
-        "an endpoint is written as SDKs write it",
+        "endpoints are accepted in the forms that SDKs use",
         arguments: [
             ("https://c.example", "c.example"), ("HTTPS://c.example:443/", "c.example"), ("https://127.0.0.1:8443", "127.0.0.1:8443"),
             ("https://[::1]:1", "[::1]:1"),
         ])
-    func endpoints(text: String, host: String) throws { #expect(try APIEndpoint.read(text).hostHeader == host) }
+    func endpoints(text: String, host: String) throws { #expect(try APIEndpoint.parse(text).hostHeader == host) }
 
-    @Test("what cannot be is refused with its name and where it stands")
+    @Test("an invalid setting is refused with its name and source")
     func refusals() {
         #expect(refusal()?.hasPrefix("no cluster to ask: give --endpoint-url, or AWS_ENDPOINT_URL") == true)
         #expect(refusal([:], ["AWS_ENDPOINT_URL": "http://c"])?.hasPrefix("'http://c' (AWS_ENDPOINT_URL) does not begin with https") == true)
@@ -78,7 +78,7 @@ struct AgentSettingsTests {
         #expect(refusal(cluster, ["HOME": "/"]) == nil)
     }
 
-    @Test("the file has a list of secrets")
+    @Test("the config file can list secrets")
     func secrets() throws {
         let file = """
             secrets:
@@ -86,18 +86,18 @@ struct AgentSettingsTests {
                 path: /run/app/db
               - {name: old, path: /run/app/old, mode: 0440, owner: "0:7", version-stage: AWSPREVIOUS}
             """
-        let found = try AgentDuties(try source(["listen": "none"], file: file), flags: FileFlags(secrets: ["a=b=/c", "a#b=/d"])).files
+        let found = try AgentSettings(try source(["listen": "none"], file: file), flags: FileFlags(secrets: ["a=b=/c", "a#b=/d"])).files
         #expect(
             found.flatMap(\.references) == [
-                Reference(id: "prod/db"), Reference(id: "old", stage: "AWSPREVIOUS"), Reference(id: "a=b"), Reference(id: "a", member: "b"),
+                ValueReference(id: "prod/db"), ValueReference(id: "old", stage: "AWSPREVIOUS"), ValueReference(id: "a=b"), ValueReference(id: "a", member: "b"),
             ])
-        #expect(found[0].file == PlacedFile(path: "/run/app/db", mode: 0o400, owner: nil))
-        #expect(found[1].file == PlacedFile(path: "/run/app/old", mode: 0o440, owner: FileOwner(user: 0, group: 7)))
-        #expect(found[2].file == PlacedFile(path: "/c", mode: 0o400, owner: nil))
+        #expect(found[0].file == OutputFile(path: "/run/app/db", mode: 0o400, owner: nil))
+        #expect(found[1].file == OutputFile(path: "/run/app/old", mode: 0o440, owner: FileOwner(user: 0, group: 7)))
+        #expect(found[2].file == OutputFile(path: "/c", mode: 0o400, owner: nil))
     }
 
     @Test(
-        "a file that says something else is refused",
+        "an invalid config file is refused",
         arguments: [
             ("secret: x", "unknown name 'secret'"), ("region: [a]", "must be a single value"), ("secrets: x", "must be a list"),
             ("- x", "must be a mapping"), ("secrets: [{name: x}]", "secret 1 in '/a.yaml' needs a name and a path"),
@@ -115,15 +115,15 @@ struct AgentSettingsTests {
         #expect(refusal(file: "secrets: [{name: x, path: /x, mode: \(meant)}]")?.contains("like \"0\(String(meant, radix: 8))\"") == true)
     }
 
-    @Test("a usual mode needs no leading zero", arguments: ["400", "440", "444", "600", "640", "644", "660", "750", "0404"])
-    func octalModes(text: String) throws { #expect(Int(try PlacedSecret.mode(text)) == Int(text, radix: 8)) }
+    @Test("common modes need no leading zero", arguments: ["400", "440", "444", "600", "640", "644", "660", "750", "0404"])
+    func octalModes(text: String) throws { #expect(Int(try SecretFileSpec.mode(text)) == Int(text, radix: 8)) }
 
-    @Test("a slip of the pen in a variable is found")
-    func slips() {
+    @Test("a misspelled variable is reported")
+    func misspelledVariables() {
         let names = ["CONCLAVE_AGENT_LISTEN", "CONCLAVE_AGENT_CONFIG", "CONCLAVE_AGENT_LISTN", "CONCLAVE_DATA_DIR"]
-        #expect(ClientSource.unknownVariables(among: names) == ["CONCLAVE_AGENT_LISTN"])
+        #expect(ClientSettingsSource.unknownVariables(among: names) == ["CONCLAVE_AGENT_LISTN"])
     }
 
-    @Test("a shell reads the lines to paste as they are meant")
-    func quoting() { #expect("/it's $HOME".forShell == #"'/it'\''s $HOME'"#) }
+    @Test("values in printed commands are shell-quoted")
+    func quoting() { #expect("/it's $HOME".shellQuoted == #"'/it'\''s $HOME'"#) }
 }

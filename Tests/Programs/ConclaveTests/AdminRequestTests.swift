@@ -10,10 +10,10 @@ import Testing
 @testable import Rotation
 @testable import Seals
 
-/// Commands and nodes of two releases must understand each other. These are the lines of release 0.9.
+/// The CLI and nodes of different releases must stay compatible. The examples are the request lines of release 0.9.
 struct AdminRequestTests {
     private static let types: [any AdminRequest.Type] = [
-        ClusterRequest.self, AccountRequest.self, ProviderRequest.self, AccessQuestion.self, SealRequest.self, RotationRequest.self,
+        ClusterRequest.self, AccountRequest.self, ProviderRequest.self, AccessQuery.self, SealRequest.self, RotationRequest.self,
         RegionRequest.self, AuditRequest.self, BackupRequest.self, RestoreRequest.self,
     ]
 
@@ -33,7 +33,7 @@ struct AdminRequestTests {
         (ProviderRequest.providerKeys(of: "p", keySet: nil), #"{"providerKeys":{"of":"p"}}"#),
         (ProviderRequest.providerKeys(of: "p", keySet: "k"), #"{"providerKeys":{"keySet":"k","of":"p"}}"#),
         (
-            AccessQuestion(principal: "p", action: "a", resource: "*", context: ["k": ["v"]]),
+            AccessQuery(principal: "p", action: "a", resource: "*", context: ["k": ["v"]]),
             #"{"explainAccess":{"_0":{"action":"a","context":{"k":["v"]},"principal":"p","resource":"*"}}}"#
         ),
         (SealRequest.list, #"{"seals":{"_0":{"list":{}}}}"#),
@@ -51,17 +51,17 @@ struct AdminRequestTests {
         (RestoreRequest.propose(mutation: Data([1, 2, 3])), #"{"propose":{"mutation":"AQID"}}"#),
     ]
 
-    /// The request's line, with its members in the order of their names.
+    /// Returns the request's line with its JSON members sorted by name.
     private func sortedLine(_ request: any AdminRequest) throws -> String {
         let object = try JSONSerialization.jsonObject(with: request.line())
         return String(decoding: try JSONSerialization.data(withJSONObject: object, options: .sortedKeys), as: UTF8.self)
     }
 
-    @Test func `requests are written as they were released`() throws {
+    @Test func `requests keep their released encoding`() throws {
         for (request, line) in Self.examples { #expect(try sortedLine(request) == line) }
     }
 
-    @Test func `each line is read back by one type of request`() throws {
+    @Test func `each line decodes as exactly one request type`() throws {
         for (_, line) in Self.examples {
             let read = try Self.types.compactMap { $0.init(line: Data(line.utf8)) }.map(sortedLine)
             #expect(read == [line])

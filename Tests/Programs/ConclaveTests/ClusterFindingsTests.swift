@@ -4,7 +4,7 @@ import Testing
 @testable import Operator
 @testable import State
 
-@Suite("Findings on the cluster's nodes")
+@Suite("Findings about cluster nodes")
 struct ClusterFindingsTests {
     /// Returns the findings of three healthy nodes after `change`, each as its severity and code.
     private func findings(_ change: (inout ClusterStatus) -> Void = { _ in }) -> [String] {
@@ -17,10 +17,10 @@ struct ClusterFindingsTests {
         var status = ClusterStatus(
             clusterID: "c", region: "us-east-1", node: 1, leader: 1, term: 1, nodes: nodes, health: .healthy, toleratedLosses: 1, level: level)
         change(&status)
-        return ClusterFindings(status, dueIndex: 100).all.map { "\($0.severity.rawValue) \($0.code)" }
+        return ClusterFindings(status, expectedIndex: 100).all.map { "\($0.severity.rawValue) \($0.code)" }
     }
 
-    @Test func `a healthy cluster has none`() { #expect(findings() == []) }
+    @Test func `a healthy cluster has no findings`() { #expect(findings() == []) }
 
     @Test func `a cluster that cannot serve is critical`() {
         func loseLeader(_ status: inout ClusterStatus, health: ClusterStatus.Health) {
@@ -33,7 +33,7 @@ struct ClusterFindingsTests {
         #expect(findings { $0.toleratedLosses = 0 } == ["advice no-spare-node"])
     }
 
-    @Test func `a node that is cut off from the leader claims no outage while another follows it`() {
+    @Test func `a node cut off from the leader reports no outage while another node follows the leader`() {
         let found = findings {
             $0.node = 2
             $0.leader = nil
@@ -44,11 +44,11 @@ struct ClusterFindingsTests {
         #expect(found == ["warning node-unreachable"])
     }
 
-    @Test func `a node that follows a leader claims no outage, however few others it reaches`() {
+    @Test func `a node that follows a leader reports no outage, however few peers it reaches`() {
         #expect(findings { $0.health = .noQuorum } == [])
     }
 
-    @Test func `a node with a log conflict is not said to catch up by itself`() {
+    @Test func `a node with a log conflict is not reported as merely lagging`() {
         let found = findings {
             $0.nodes[1].conflictIndex = 90
             $0.nodes[1].applied = 95
@@ -56,7 +56,7 @@ struct ClusterFindingsTests {
         #expect(found == ["critical log-conflict"])
     }
 
-    @Test func `each fault of a node has its finding`() {
+    @Test func `each node fault has its own finding`() {
         #expect(findings { $0.nodes[1].role = "unreachable" } == ["warning node-unreachable"])
         #expect(findings { $0.nodes[1].state = "leaving" } == ["warning node-leaving"])
         #expect(findings { $0.nodes[1].applied = 99 } == ["warning node-lagging"])
@@ -66,7 +66,7 @@ struct ClusterFindingsTests {
         #expect(findings { $0.nodes[1].clock = ClockVerdict.disputed.rawValue } == ["critical clocks-disputed"])
     }
 
-    @Test func `a sealed node is not called unreachable`() {
+    @Test func `a sealed node is not reported as unreachable`() {
         let found = findings {
             $0.nodes[1].role = "unreachable"
             $0.nodes[1].sealed = true

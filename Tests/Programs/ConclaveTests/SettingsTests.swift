@@ -9,12 +9,12 @@ import Testing
 
 @testable import conclave
 
-/// What a start would make of these; each has a data directory.
+/// Resolves the settings as `conclave serve` would. A data directory is always supplied.
 private func settings(
     _ flags: [String: String] = [:], variables: [String: String] = [:], file: String? = nil
 ) throws(CommandFailure) -> ServeSettings {
     let file = try file.map { text throws(CommandFailure) in
-        try SettingsFile(text, path: "/etc/c.yaml", names: ServeSettings.names, lists: ServeSettings.lists)
+        try SettingsFile(text, path: "/etc/c.yaml", names: ServeSettings.names, lists: ServeSettings.listSettings)
     }
     return try ServeSettings(
         SettingsSource(flags: flags.merging(["data-dir": "/d"]) { given, _ in given }, variable: { variables[$0] }, file: file))
@@ -27,7 +27,7 @@ private func refusal(_ flags: [String: String] = [:], variables: [String: String
 
 @Suite("Settings")
 struct SettingsTests {
-    @Test("the flag wins over the variable, the variable over the file")
+    @Test("flags override variables, and variables override the file")
     func precedence() throws {
         let file = "listen: 127.0.0.1:1\npeer-listen: 127.0.0.1:2\nops-listen: 127.0.0.1:3"
         let variables = ["CONCLAVE_LISTEN": "127.0.0.1:4", "CONCLAVE_PEER_LISTEN": "127.0.0.1:5"]
@@ -36,29 +36,29 @@ struct SettingsTests {
     }
 
     @Test(
-        "an address that cannot be is refused with its setting and where it stands",
+        "an invalid address is refused with its setting and source",
         arguments: ["listen", "peer-listen", "ops-listen", "peer-advertise", "api-advertise", "join"])
     func origins(name: String) {
-        let variable = Variables.name(of: name)
+        let variable = EnvironmentVariables.name(of: name)
         #expect(refusal([name: "nowhere"])?.hasPrefix("'nowhere' (--\(name)) is not an address") == true)
         #expect(refusal(variables: [variable: "nowhere"])?.hasPrefix("'nowhere' (\(variable)) is not an address") == true)
         #expect(refusal(file: "\(name): nowhere")?.hasPrefix("'nowhere' (\(name) in '/etc/c.yaml') is not an address") == true)
     }
 
-    @Test("to listen everywhere one writes the address that stands for it", arguments: ["*:8443", ":8443"])
+    @Test("a wildcard or empty host is refused with a hint at the unspecified address", arguments: ["*:8443", ":8443"])
     func everywhere(text: String) {
         for name in ["listen", "peer-listen", "ops-listen"] { #expect(refusal([name: text])?.contains("write 0.0.0.0:8443, or [::]:8443") == true) }
     }
 
-    @Test("what stands for every address is not told to others", arguments: ["0.0.0.0", "0", "[::]", "[0::0]"])
-    func undialled(host: String) throws {
+    @Test("the unspecified address is never advertised", arguments: ["0.0.0.0", "0", "[::]", "[0::0]"])
+    func unspecifiedAddress(host: String) throws {
         #expect(refusal(["peer-advertise": "\(host):1"])?.contains("stands for every address") == true)
-        let said = refusal(variables: ["CONCLAVE_PEER_LISTEN": "\(host):1"])
-        #expect(said?.hasPrefix("'\(host):1' (CONCLAVE_PEER_LISTEN) stands for every address") == true)
+        let message = refusal(variables: ["CONCLAVE_PEER_LISTEN": "\(host):1"])
+        #expect(message?.hasPrefix("'\(host):1' (CONCLAVE_PEER_LISTEN) stands for every address") == true)
         #expect(try settings(["listen": "\(host):1", "peer-advertise": "n:2"]).apiAddress(port: 1)?.description == "n:1")
     }
 
-    @Test("the name that clients are told stands in the certificate, wherever it comes from")
+    @Test("the advertised API host is in the certificate, whichever setting provides it")
     func apiHosts() throws {
         let everywhere = try settings(["listen": "0.0.0.0:1", "peer-listen": "0.0.0.0:2", "peer-advertise": "node-2.example:2"])
         #expect(everywhere.apiAddress(port: 1)?.host == "node-2.example" && everywhere.apiHosts.contains("node-2.example"))
@@ -67,14 +67,14 @@ struct SettingsTests {
     }
 
     @Test(
-        "lists take blanks, and in the file their own form",
+        "lists allow spaces, and YAML sequences in the file",
         arguments: [
             "tls-names: a.example, 10.0.0.1 ,b.example,", "tls-names: [a.example, 10.0.0.1, b.example]",
             "tls-names:\n- a.example\n- 10.0.0.1, b.example\n",
         ])
     func lists(file: String) throws { #expect(try settings(file: file).tlsNames == ["a.example", "10.0.0.1", "b.example"]) }
 
-    @Test("members to join are a list too")
+    @Test("join addresses are a list")
     func members() throws {
         #expect(try settings(["join": "a:1, [::1]:2"]).joinAddresses.map(\.description) == ["a:1", "[::1]:2"])
         #expect(try settings(file: "join: [a:1, 'b:2']").joinAddresses.map(\.description) == ["a:1", "b:2"])
@@ -83,14 +83,14 @@ struct SettingsTests {
     }
 
     @Test(
-        "what is empty is not given",
+        "an empty value in the file counts as unset",
         arguments: ["ops-listen:", "ops-listen: ~", "ops-listen: null", "ops-listen: ''", "~", "", "# nothing", "tls-names: []\njoin:\nlog-level:"])
     func empty(file: String) throws {
         let found = try settings(file: file)
         #expect(found.opsAddress == nil && found.tlsNames.isEmpty && found.joinAddresses.isEmpty && found.logLevel == .info)
     }
 
-    @Test("an empty flag is a slip where a file or an address is meant")
+    @Test("an empty flag is refused for a single value and clears a list")
     func emptyFlags() throws {
         for name in ["data-dir", "seal-key-file", "listen", "join-token-file", "log-level"] {
             #expect(refusal([name: ""])?.hasPrefix("'' (--\(name)) ") == true)
@@ -98,7 +98,7 @@ struct SettingsTests {
         #expect(try settings(["join": "", "tls-names": ""], file: "join: a:1\ntls-names: a").joinAddresses.isEmpty)
     }
 
-    @Test("words from a list know no case", arguments: ["INFO", "Info", " info "])
+    @Test("enumerated values are case-insensitive", arguments: ["INFO", "Info", " info "])
     func levels(text: String) throws {
         #expect(try settings(["log-level": text]).logLevel == .info)
         #expect(refusal(["log-level": "loud"])?.contains("trace, debug, info") == true)
@@ -110,7 +110,7 @@ struct SettingsTests {
         #expect(refusal(["connections-max": text]) == "'\(text)' (--connections-max) is not a whole number from 1 to 1000000")
     }
 
-    @Test("names that no certificate can hold are refused", arguments: ["b\u{FC}cher.example", "a b", "https://a.example", "a_b/c"])
+    @Test("names that are invalid in a certificate are refused", arguments: ["b\u{FC}cher.example", "a b", "https://a.example", "a_b/c"])
     func names(text: String) {
         #expect(refusal(["tls-names": "ok.example,\(text)"])?.hasPrefix("'\(text)' (--tls-names) is not a DNS name") == true)
     }
@@ -119,7 +119,7 @@ struct SettingsTests {
 @Suite("The settings file")
 struct SettingsFileTests {
     @Test(
-        "a fault in it is told in one line, with the place",
+        "an error is reported on one line, with its location",
         arguments: [
             ("listen: a:1\nlisten: b:1", "'listen' appears twice"), ("listn: a:1", "unknown setting 'listn'"), ("- a", "one mapping"),
             ("data-dir=/d", "one mapping"),
@@ -127,28 +127,28 @@ struct SettingsFileTests {
             ("listen: [::]:8443", "into quotes"), ("\tlisten: a:1", "line 1: "),
         ])
     func faults(text: String, expected: String) {
-        let said = refusal(file: text)
-        #expect(said?.contains(expected) == true && said?.contains("'/etc/c.yaml'") == true, "\(said ?? "nothing")")
-        #expect(said?.contains("\n") == false)
+        let message = refusal(file: text)
+        #expect(message?.contains(expected) == true && message?.contains("'/etc/c.yaml'") == true, "\(message ?? "nothing")")
+        #expect(message?.contains("\n") == false)
     }
 
-    @Test("lines may end as on Windows")
+    @Test("Windows line endings are accepted")
     func lineEnds() throws { #expect(try settings(file: "listen: 127.0.0.1:1\r\ntls-names:\r\n  - a\r\n  - b\r\n").tlsNames == ["a", "b"]) }
 }
 
 @Suite("Environment variables")
 struct VariableTests {
-    @Test("what nothing reads is named, and nothing else")
+    @Test("only unknown variables are reported")
     func unknown() {
         let names = ["LISTEN", "CONFIG", "JOIN_TOKEN", "SECRET_ACCESS_KEY", "STATE_DIR", "LISTN", "DATADIR"].map { "CONCLAVE_" + $0 }
-        #expect(Variables.unknown(among: names, settings: ServeSettings.names) == ["CONCLAVE_DATADIR", "CONCLAVE_LISTN"])
+        #expect(EnvironmentVariables.unknown(among: names, settings: ServeSettings.names) == ["CONCLAVE_DATADIR", "CONCLAVE_LISTN"])
     }
 
-    @Test("what Kubernetes tells of a service called conclave is no slip")
+    @Test("Kubernetes variables for a service named conclave are not reported")
     func services() {
-        let told = ["SERVICE_HOST", "SERVICE_PORT", "SERVICE_PORT_API", "PORT", "PORT_8443_TCP", "PORT_8443_TCP_ADDR"]
-        let names = told.map { "CONCLAVE_" + $0 } + told.map { "CONCLAVE_PEERS_" + $0 }
-        #expect(Variables.unknown(among: names, settings: ServeSettings.names).isEmpty)
-        #expect(Variables.unknown(among: ["CONCLAVE_PORT"], settings: ServeSettings.names) == ["CONCLAVE_PORT"])
+        let suffixes = ["SERVICE_HOST", "SERVICE_PORT", "SERVICE_PORT_API", "PORT", "PORT_8443_TCP", "PORT_8443_TCP_ADDR"]
+        let names = suffixes.map { "CONCLAVE_" + $0 } + suffixes.map { "CONCLAVE_PEERS_" + $0 }
+        #expect(EnvironmentVariables.unknown(among: names, settings: ServeSettings.names).isEmpty)
+        #expect(EnvironmentVariables.unknown(among: ["CONCLAVE_PORT"], settings: ServeSettings.names) == ["CONCLAVE_PORT"])
     }
 }

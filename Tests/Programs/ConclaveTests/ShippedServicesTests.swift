@@ -4,40 +4,40 @@ import Testing
 @testable import Operator
 @testable import conclave
 
-/// An operation that gets past the authorizer, or past the signature, must be named here.
+/// Every operation that bypasses the authorizer or the signature check must be listed here.
 struct ShippedServicesTests {
     private func operations(where isWanted: (any API.Operation.Type) -> Bool) -> [String] {
         Conclave.services.flatMap { service in service.operations.filter(isWanted).map { "\(service.name):\($0.name)" } }.sorted()
     }
 
-    @Test func `only operations that hand out or end sessions, or that filter their answers, decide by themselves`() {
-        let deciding = operations { $0.decidesItself && !($0 is any ReadOperation.Type) }
+    @Test func `only session operations and those that filter their results authorize themselves`() {
+        let deciding = operations { $0.isSelfAuthorizing && !($0 is any ReadOperation.Type) }
         #expect(
             deciding == [
                 "conclave:EndConsoleSession", "conclave:ListMissingRights", "conclave:RenewConsoleSession", "conclave:SearchParameters",
                 "conclave:SearchSecrets", "conclave:WatchSecrets", "ssm:GetParameters", "sts:AssumeRole", "sts:AssumeRoleWithWebIdentity",
                 "sts:GetConsoleSession", "sts:GetFederationToken", "sts:GetSessionToken",
             ])
-        #expect(operations { !$0.decidesItself }.contains("kms:Decrypt"))
+        #expect(operations { !$0.isSelfAuthorizing }.contains("kms:Decrypt"))
     }
 
-    @Test func `only these reads decide within their snapshot`() {
+    @Test func `only the listed reads authorize within their read snapshot`() {
         #expect(
             operations { $0 is any ReadOperation.Type } == [
                 "secretsmanager:GetSecretValue", "ssm:GetParameter", "ssm:GetParameterHistory", "ssm:GetParametersByPath", "ssm:ListTagsForResource",
             ])
     }
 
-    @Test func `only these looks are reachable, and only four without a majority`() {
-        let looks = Conclave.services.filter { $0.components.contains { $0 == LookDesk.self } }.flatMap(\.operations)
+    @Test func `only the listed admin queries are exposed, and only four work without a quorum`() {
+        let adminQueries = Conclave.services.filter { $0.components.contains { $0 == AdminQueryContext.self } }.flatMap(\.operations)
         #expect(
-            looks.map { $0.name }.sorted() == [
+            adminQueries.map { $0.name }.sorted() == [
                 "DescribeBackups", "DescribeSignIn", "ExplainAccess", "GetAuditCost", "GetClusterStatus", "GetSecretUsage", "GetStatus",
                 "ListRegions",
                 "ListSeals", "ListSecretAccess", "ListSignInSessions", "ListSnapshots", "SearchAuditRecords", "VerifyAuditTrail",
             ])
-        #expect(looks.filter { $0.isReadOnly }.map { $0.name }.sorted() == ["DescribeBackups", "GetClusterStatus", "GetStatus", "ListSeals"])
+        #expect(adminQueries.filter { $0.isReadOnly }.map { $0.name }.sorted() == ["DescribeBackups", "GetClusterStatus", "GetStatus", "ListSeals"])
     }
 
-    @Test func `one operation needs no signature`() { #expect(operations { $0.isUnsigned } == ["sts:AssumeRoleWithWebIdentity"]) }
+    @Test func `only one operation needs no signature`() { #expect(operations { $0.isUnsigned } == ["sts:AssumeRoleWithWebIdentity"]) }
 }

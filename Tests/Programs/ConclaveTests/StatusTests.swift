@@ -11,7 +11,7 @@ import Testing
 
 @testable import Operator
 
-@Suite("What operators read")
+@Suite("Status output for operators")
 struct StatusTests {
     private func row(_ id: UInt64, _ role: String, leader: UInt64?, state: String = "active") -> ClusterStatus.Row {
         ClusterStatus.Row(
@@ -27,19 +27,19 @@ struct StatusTests {
         ).plain
     }
 
-    @Test("the status says what another failure would mean")
-    func outlook() {
+    @Test("the status says how many more nodes may fail")
+    func toleratedLosses() {
         let two = [row(1, "leader", leader: 1), row(2, "follower", leader: 1)]
         #expect(text(two, .healthy, toleratedLosses: 0).hasSuffix("\nNo further node may be lost, or the cluster stops serving.\n"))
         #expect(text(two, .healthy, toleratedLosses: 1).hasSuffix("\nOne more node may be lost.\n"))
         #expect(text(two, .healthy, toleratedLosses: 2).hasSuffix("\n2 more nodes may be lost.\n"))
         #expect(text(two, .noQuorum, toleratedLosses: nil).hasSuffix("when more than half of the voting nodes answer.\n"))
-        // As a node of the release before says it.
+        // A node of the previous release does not report `toleratedLosses`.
         #expect(!text(two, .healthy, toleratedLosses: nil).contains("lost"))
     }
 
     @Test(
-        "a node that is far behind the leader needs the operator",
+        "a node far behind the leader makes the cluster degraded",
         arguments: [(UInt64(4_000), ClusterStatus.Health.healthy), (UInt64(3_999), .degraded)])
     func behind(applied: UInt64, expected: ClusterStatus.Health) {
         func status(_ id: NodeID, _ role: Role, applied: UInt64) -> NodeStatus {
@@ -53,7 +53,7 @@ struct StatusTests {
     }
 
     @Test(
-        "the status names the nodes that put no calls on record, if others do",
+        "the status names nodes whose audit trail is failing, or off while others have one",
         arguments: [
             (["off", "off"], "lost.\n"), (["on", "on"], "lost.\n"), (["on", nil], "lost.\n"),
             (["on", "off"], "lost.\nNode 2 keeps no audit trail, and others do. 'conclave status' says what to do.\n"),
@@ -76,7 +76,7 @@ struct StatusTests {
         #expect(ClusterTable.text(status).plain.contains("still being migrated"))
     }
 
-    @Test("the status has no words of the consensus core")
+    @Test("the status avoids Raft terminology")
     func roles() {
         let roles: [(String, UInt64?)] = [
             ("preCandidate", nil), ("candidate", nil), ("follower", nil), ("learner", 1), ("recovering", 1), ("unreachable", nil),
@@ -86,7 +86,7 @@ struct StatusTests {
         #expect(shown.split(separator: "\n").count(where: { $0.contains("looks for a leader") }) == 3)
     }
 
-    @Test("a hold is told before there is something to hold, too")
+    @Test("a hold is reported even before an upgrade starts")
     func hold() {
         func text(held: Bool, migrating: Bool = false, level: UInt16? = 0) -> String {
             UpgradeReport(
@@ -104,7 +104,7 @@ struct StatusTests {
     }
 
     @Test(
-        "the command that starts a new node makes it reachable where its maker said",
+        "the printed start command uses the addresses given for the new node",
         arguments: [
             ("127.0.0.1:1", "--listen 127.0.0.1:1"), ("[2001:db8::1]:1", "--listen [2001:db8::1]:1"), ("localhost:1", "--listen localhost:1"),
             ("node-1.example:1", "--listen 0.0.0.0:1 --api-advertise node-1.example:1"),
@@ -118,7 +118,7 @@ struct StatusTests {
         #expect(directory.startCommand(sealKeyFile: "/k", api: api, peers: peers).contains(" --seal-key-file '/k' "))
     }
 
-    @Test("addresses in the log are written as one types them", arguments: [("127.0.0.1", "127.0.0.1:8443"), ("::1", "[::1]:8443")])
+    @Test("addresses are logged as host:port", arguments: [("127.0.0.1", "127.0.0.1:8443"), ("::1", "[::1]:8443")])
     func addresses(host: String, expected: String) throws {
         #expect(try SocketAddress(ipAddress: host, port: 8443).hostAndPort == expected)
         #expect(try SocketAddress(unixDomainSocketPath: "/a").hostAndPort == nil)

@@ -10,25 +10,25 @@ import Testing
 
 private func secret(_ text: String) -> SecretBytes { SecretBytes(copying: Array(text.utf8).span.bytes) }
 
-/// What each secret would be, by name; a reason stands behind a `!`.
-private func told(_ items: [ImportItem]) -> [String: String] {
+/// Maps each item's name to its value, or to `!` followed by the reason for its failure.
+private func summarize(_ items: [ImportItem]) -> [String: String] {
     Dictionary(
         uniqueKeysWithValues: items.map { item in
             switch item.secret {
             case .success(let secret): (item.name, secret.versions[0].value.bytes.withUnsafeBytes { String(decoding: $0, as: UTF8.self) })
-            case .failure(let objection): (item.name, "!" + objection.reason)
+            case .failure(let error): (item.name, "!" + error.reason)
             }
         })
 }
 
 private func variables(_ text: String) -> [String: String] {
-    told(EnvironmentReader.read(secret(text)).map { ImportItem($0, prefix: "", allowsEncrypted: false) })
+    summarize(EnvironmentReader.read(secret(text)).map { ImportItem($0, prefix: "", allowsEncrypted: false) })
 }
 
-@Suite("Files to import")
+@Suite("Import file readers")
 struct ImportReadersTests {
     @Test(
-        "a variable is read as people write it",
+        "common variable syntax is parsed",
         arguments: [
             ("A=b c", "b c"), ("export A=b", "b"), ("  A = b  \t", "b"), ("A=b # c", "b"), ("A=b#c", "b#c"), ("A= # c", ""), ("A=", ""), ("A", nil),
             ("A='b # \\n$c${d}'  # e", "b # \\n$c${d}"), (#"A="b\n\"$\d""#, "b\n\"$\\d"), ("A='b\r\nc'\r\n", "b\nc"), ("A=p$a=ss==", "p$a=ss=="),
@@ -37,7 +37,7 @@ struct ImportReadersTests {
     func variable(text: String, value: String?) { #expect(variables(text)["A"] == value) }
 
     @Test(
-        "what tools read differently is refused with its reason, and the rest is read",
+        "ambiguous lines are refused with a reason, and the rest is read",
         arguments: [
             ("A=b\nA=c", "A", "more than once"), ("A=\"b", "A", "nothing closes"), ("A='b' c", "A", "more text"),
             ("A=${HOME}/x", "A", "single quotes"),
@@ -46,34 +46,34 @@ struct ImportReadersTests {
         ])
     func refusal(text: String, name: String, reason: String) throws {
         let found = variables(text + "\nZ=z")
-        let said = try #require(found[name])
-        #expect(said.hasPrefix("!") && said.contains(reason) && !said.contains("hunter2"))
+        let message = try #require(found[name])
+        #expect(message.hasPrefix("!") && message.contains(reason) && !message.contains("hunter2"))
         #expect(found["Z"] == "z" && found.count == 2)
     }
 
-    @Test("nothing of a key over several lines is taken for a name", arguments: ["A=-----BEGIN KEY-----", "A", "A b"])
+    @Test("no part of an unquoted multi-line key is taken as a name", arguments: ["A=-----BEGIN KEY-----", "A", "A b"])
     func unquotedKey(begin: String) {
         let found = variables(begin + "\nab+c\nhunter2==\n-----END KEY-----\n\nZ=z")
         #expect(found["Z"] == "z" && !"\(found)".contains("hunter2") && found.values.count { !$0.hasPrefix("!") } == 1)
     }
 
-    @Test("a member of a JSON object is its text, or its JSON")
+    @Test("a JSON string member is imported as text, other members as JSON")
     func members() throws {
         let text = #"{"a/b": "c\n", "d": {"user": "\"x", "ports": [1, 2.50], "on": true, "no": null}, "n": null, "i": 5}"#
         #expect(
-            told(try JSONSecrets.read(secret(text), prefix: "p/")) == [
+            summarize(try JSONSecrets.read(secret(text), prefix: "p/")) == [
                 "p/a/b": "c\n", "p/d": #"{"user":"\"x","ports":[1,2.50],"on":true,"no":null}"#, "p/n": "!is null, and no value", "p/i": "5",
             ])
     }
 
     @Test(
-        "what is no such object is refused with the line",
+        "input that is not a valid JSON object is refused with the line number",
         arguments: [
             ("{\"a\": \"b\",\n\"a\": \"c\"}", "line 2: a name occurs twice"), ("{\"a\": \"b\",\n\n}", "line 1: a comma"), ("[1]", "one JSON object"),
             ("", "line 1"),
         ])
     func notJSON(text: String, reason: String) {
-        do throws(Objection) {
+        do throws(InvalidValue) {
             _ = try JSONSecrets.read(secret(text))
             Issue.record("it was read")
         } catch { #expect(error.reason.contains(reason)) }

@@ -4,16 +4,16 @@ import Testing
 
 @testable import Import
 
-/// One version for each letter.
-private func history(_ letters: String, from first: Int = 1, labels: [Int: [String]] = [:]) -> [ParameterVersion] {
+/// Builds a history with one version per letter.
+private func history(_ letters: String, from first: Int = 1, labels: [Int: [String]] = [:]) -> [ImportedParameterVersion] {
     zip(first..., letters).map { number, letter in
-        let value = SecretValue(isText: true, bytes: SecretBytes(utf8: String(letter)))
-        return ParameterVersion(number: number, type: "String", value: value, labels: labels[number] ?? [])
+        let value = FetchedSecretValue(isText: true, bytes: SecretBytes(utf8: String(letter)))
+        return ImportedParameterVersion(number: number, type: "String", value: value, labels: labels[number] ?? [])
     }
 }
 
 extension ParameterPlan {
-    /// Like "3c 4d".
+    /// The planned writes as version number and value, such as "3c 4d".
     fileprivate var written: String {
         writes.map { "\($0.number)" + $0.value.bytes.withUnsafeBytes { String(decoding: $0, as: UTF8.self) } }.joined(separator: " ")
     }
@@ -21,13 +21,13 @@ extension ParameterPlan {
 
 @Suite("The plan for importing a parameter")
 struct ParameterPlanTests {
-    @Test("a history is continued where the cluster's ends", arguments: [("", "1a 2b 3a"), ("a", "2b 3a"), ("aba", "")])
+    @Test("the import continues where the cluster's history ends", arguments: [("", "1a 2b 3a"), ("a", "2b 3a"), ("aba", "")])
     func continues(known: String, written: String) {
         let plan = ParameterPlan(source: history("aba", labels: [3: ["live"]]), known: history(known))
         #expect(plan.written == written && plan.labels == [3: ["live"]] && plan.conflicts.isEmpty)
     }
 
-    @Test("copies of the oldest version use up the numbers that the source has dropped")
+    @Test("copies of the oldest version fill the numbers that the source has dropped")
     func dropped() {
         let source = history("cd", from: 3, labels: [3: ["old"]])
         let plan = ParameterPlan(source: source, known: [])
@@ -36,13 +36,13 @@ struct ParameterPlanTests {
         #expect(ParameterPlan(source: source, known: history("abc")).written == "4d")
     }
 
-    @Test("too high a number is not reached by copies")
+    @Test("very high version numbers are renumbered instead of padded")
     func renumbered() {
         let plan = ParameterPlan(source: history("ab", from: 5_000, labels: [5_001: ["live"]]), known: [])
         #expect(plan.written == "1a 2b" && plan.labels == [2: ["live"]] && plan.offset == 4_999)
     }
 
-    @Test("another history gets only the labelled values that it lacks, and the newest last")
+    @Test("a diverged history gets only missing labelled values, then the newest value")
     func diverged() {
         let source = history("abc", labels: [1: ["first"], 2: ["second"]])
         let plan = ParameterPlan(source: source, known: history("bx"))

@@ -11,12 +11,12 @@ struct SecretVariablesTests {
         ("password", "PASSWORD"), ("db-url", "DB_URL"), ("db/read.only", "DB_READ_ONLY"), ("2fa", "_2FA"), ("a=b\0", "A_B_"), ("straße", "STRA_E"),
         ("BASH_FUNC_ls%%", "BASH_FUNC_LS__"),
     ])
-    func namesBecomeWhatAShellCanRead(name: String, variable: String) {
+    func namesBecomeValidShellVariables(name: String, variable: String) {
         #expect(VariableName.derived(from: name) == variable && VariableName.isValid(variable))
     }
 
     @Test(arguments: ["LD_PRELOAD", "ld.preload", "node-options", "https_proxy", "path", "AWS_ENDPOINT_URL_S3", "_java_options", "taken"])
-    func bulkLeavesOutWhatIsProtectedOrSet(name: String) throws {
+    func bulkExportSkipsProtectedAndInheritedVariables(name: String) throws {
         var variables = SecretVariables(inherited: ["TAKEN"])
         try variables.offer(value, as: name, from: "a member")
         #expect(variables.values.isEmpty && variables.warnings.count == 1)
@@ -25,14 +25,14 @@ struct SecretVariablesTests {
     @Test(arguments: ["LDAP_PASSWORD", "PATHS", "GIT_TOKEN", "AWS_SECRET_ACCESS_KEY", "ENVIRONMENT"])
     func similarNamesAreNotProtected(name: String) { #expect(!VariableName.isProtected(name)) }
 
-    @Test func aNamedVariableWinsAndSettlesAConflict() throws {
+    @Test func anExplicitVariableOverridesConflictingMembers() throws {
         var variables = SecretVariables(inherited: ["PATH"])
         try variables.set("PATH", to: value, from: "a secret")
         for name in ["path", "Path"] { try variables.offer(SecretBytes(utf8: "other"), as: name, from: name) }
         #expect(variables.values["PATH"] === value && variables.warnings.isEmpty)
     }
 
-    @Test func twoMembersOfOneVariableAreRefused() throws {
+    @Test func twoMembersMappingToOneVariableAreRefused() throws {
         var variables = SecretVariables(inherited: [])
         try variables.offer(value, as: "db-url", from: "the first")
         let failure = #expect(throws: ClientFailure.self) { try variables.offer(value, as: "db_url", from: "the second") }
@@ -40,7 +40,7 @@ struct SecretVariablesTests {
         #expect(throws: ClientFailure.self) { try variables.offer(value, as: "", from: "the third") }
     }
 
-    @Test func differencesAreInValuesAndInNames() throws {
+    @Test func changedAddedAndRemovedVariablesAreDetected() throws {
         var (old, new) = (SecretVariables(inherited: []), SecretVariables(inherited: []))
         for (name, text) in ["SAME": "1", "CHANGED": "1", "GONE": ""] { try old.set(name, to: SecretBytes(utf8: text), from: "") }
         for (name, text) in ["SAME": "1", "CHANGED": "2", "NEW": ""] { try new.set(name, to: SecretBytes(utf8: text), from: "") }

@@ -11,7 +11,8 @@ import Keyring
 
 @testable import State
 
-/// What lies on disks. The fuzzer cannot encrypt or sign, so each input is also taken as the plaintext of a file that is then made with the right key.
+/// Fuzz targets for on-disk formats. The fuzzer cannot encrypt or sign, so each input is also used as the plaintext of
+/// a file written with the correct key.
 extension FuzzTarget {
     private static let keyring = Keyring.forTesting()
     private static let position = MachinePosition.initial.snapshotPosition
@@ -38,7 +39,7 @@ extension FuzzTarget {
 
     private static func isSnapshot(_ bytes: [UInt8]) -> Bool {
         let path = NSTemporaryDirectory() + "/fuzz-snapshot-\(getpid())"
-        guard (try? Data(bytes).write(to: URL(filePath: path))) != nil else { preconditionFailure("there is room for a small file") }
+        guard (try? Data(bytes).write(to: URL(filePath: path))) != nil else { preconditionFailure("cannot write the temporary snapshot file") }
         defer { unlink(path) }
         return (try? Backup.keyrings(path: path)) != nil || (try? SnapshotReader(path: path, keyring: keyring).readRows { _, _, _ in }) != nil
     }
@@ -62,21 +63,21 @@ extension FuzzTarget {
     }
 
     private static func trailFile(of records: [[UInt8]]) -> [UInt8] {
-        var (bytes, head) = (FileContent.beginning(after: .empty), ChainHead.empty)
-        for record in records { head = record.withUnsafeBytes { AuditTrail.Frame.write($0, after: head, chainKey, to: &bytes) } }
+        var (bytes, head) = (FileContent.header(after: .empty), ChainHead.empty)
+        for record in records { head = record.withUnsafeBytes { AuditTrail.RecordFrame.write($0, after: head, chainKey, to: &bytes) } }
         return bytes
     }
 
-    /// As a restart, the compression and an export do.
+    /// Parses the file in the ways that a restart, compression and an export do.
     private static func isTrailFile(_ bytes: [UInt8]) -> Bool {
-        let end = FileContent(file: TrailFile(first: 1, last: .max), bytes: bytes).end(anchored: 1, chainKey).head
+        let end = FileContent(file: TrailFile(first: 1, last: .max), bytes: bytes).recoverHead(anchored: 1, chainKey).head
         let content = FileContent(file: TrailFile(first: 1, last: end.count), bytes: bytes)
         precondition(FileSummary(of: content, streamByteCount: 0, at: 0, chainKey).describes(content, chainKey))
         return content.withReadableFrames(chainKey) { frames, _ in
-            let good = frames.filter { $0.isGenuine(chainKey) }
-            precondition(good.last?.head.count ?? 0 == end.count, "a search finds the record at which the chain goes on")
+            let good = frames.filter { $0.isAuthentic(chainKey) }
+            precondition(good.last?.head.count ?? 0 == end.count, "a search must find the record from which the chain continues")
             for frame in good {
-                let fields = AuditFields(bytes: Array(frame.record.dropFirst(AuditRecord.headByteCount)))
+                let fields = AuditFields(bytes: Array(frame.record.dropFirst(AuditRecord.headerByteCount)))
                 let entry = AuditEntry(node: 1, head: frame.head, record: AuditRecord(fields, at: frame.time, request: frame.request))
                 let event = CloudTrailEvent(entry, region: "us-east-1")
                 _ = (event.json, event.bridgeEvents)

@@ -16,7 +16,7 @@ import Raft
 @testable import State
 @testable import conclave
 
-/// What other nodes and other regions send.
+/// Fuzz targets for messages from other nodes and regions.
 extension FuzzTarget {
     private static let schema = Conclave.schema
 
@@ -35,16 +35,16 @@ extension FuzzTarget {
     static let peerFrames = FuzzTarget("peer-frames", seeds: frames.map { Array(encode($0).readableBytesView) }) { input in
         var splitter = FrameSplitter(frameBytesMax: WireFormat.frameBytesMax)
         splitter.append(ByteBuffer(bytes: input))
-        // Also without its length, which the fuzzer would have to keep right.
+        // Also decode the body without its length prefix, which the fuzzer would otherwise have to keep correct.
         let bodies = [try? splitter.next(), ByteBuffer(bytes: input.dropFirst(WireFormat.lengthBytes))].compactMap { $0 }
         let frames = bodies.compactMap { try? PeerLinks.Frame(decoding: $0, version: WireFormat.versions.upperBound) }
         for frame in frames {
             var again = encode(frame)
             again.moveReaderIndex(forwardBy: WireFormat.lengthBytes)
             precondition(
-                (try? PeerLinks.Frame(decoding: again, version: WireFormat.versions.upperBound)) == frame, "a frame is written as it was read")
+                (try? PeerLinks.Frame(decoding: again, version: WireFormat.versions.upperBound)) == frame, "a frame must round-trip")
         }
-        // What the entries in them hold.
+        // Also decode the input as a mutation, which is what the log entries in frames carry.
         _ = try? Mutation(decoding: input.span.bytes, schema: schema)
         return !frames.isEmpty
     }
@@ -57,20 +57,20 @@ extension FuzzTarget {
             id: id, kind: .binary, createdAt: Timestamp(millisecondsSince1970: 1), labels: [label], value: .random(count: 4))
         let content = SecretCopy<SecretBytes>.Content(request: 1, claim: .replace, description: "a", tags: [], policy: "{}", versions: [version])
         let copies = [SecretCopy(account: account, secret: SecretReference(name: name, suffix: suffix), change: .stored(content))]
-        let greeting = Greeting(isDialled: true, endpoints: [], members: RegionMembers(active: [NodeID(1)]), level: .newest)
-        return [copies.encode(), AccountsQuestion.list(account, after: [1, 2]).encode()].map { $0.withUnsafeBytes { Array($0) } }
+        let greeting = GreetingResponse(dialsCaller: true, endpoints: [], members: RegionMembers(active: [NodeID(1)]), level: .newest)
+        return [copies.encode(), AccountsRequest.list(account, after: [1, 2]).encode()].map { $0.withUnsafeBytes { Array($0) } }
             + [greeting.body, RegionFrame(kind: .greet, body: greeting.body).encode()].map { Array($0.readableBytesView) }
     }
 
     static let regionFrames = FuzzTarget("region-frames", seeds: regionMessages) { input in
         var assembler = RegionFrameAssembler(byteCountMax: 1 << 20)
         let (body, bytes) = (ByteBuffer(bytes: input), input.span.bytes)
-        let taken: [Any?] = [
-            try? assembler.append(ByteBuffer(bytes: input)), try? Greeting(decoding: body), try? Introduction(decoding: body),
+        let decoded: [Any?] = [
+            try? assembler.append(ByteBuffer(bytes: input)), try? GreetingResponse(decoding: body), try? GreetingRequest(decoding: body),
             try? SessionStart(decoding: body), try? Replicas.Delivery(decoding: body), try? [DeliveryResult](decoding: body),
-            try? RegionRefusal(decoding: body), try? PairingQuestion(decoding: input), try? AccountsQuestion(decoding: bytes),
+            try? RegionRefusal(decoding: body), try? PairingRequest(decoding: input), try? AccountsRequest(decoding: bytes),
             try? CopyDigest.decode(bytes), try? [SecretCopy<SecretBytes>](decoding: bytes),
         ]
-        return taken.contains { $0 != nil }
+        return decoded.contains { $0 != nil }
     }
 }

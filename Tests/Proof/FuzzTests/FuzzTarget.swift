@@ -1,16 +1,17 @@
 import Foundation
 import Testing
 
-/// One of our parsers, as libFuzzer and the tests call it. A trap, a hang, or a broken `precondition` of `run` is a finding.
+/// A parser under test, as called by libFuzzer and the tests. A trap, a hang or a failed `precondition` in `run` is a
+/// bug.
 struct FuzzTarget: Sendable, CustomTestStringConvertible {
     static let all: [FuzzTarget] = [
         http, json, query, sigv4, policies, jwt, keySets, schedules, environment, peerFrames, regionFrames, snapshots, auditFiles,
     ]
 
     let name: String
-    /// Good inputs, from which the fuzzer starts.
+    /// Valid inputs from which the fuzzer starts.
     let seeds: [[UInt8]]
-    /// Returns whether the parser took the input.
+    /// Returns whether the parser accepted the input.
     let run: @Sendable ([UInt8]) -> Bool
 
     init(_ name: String, seeds: [[UInt8]], _ run: @escaping @Sendable ([UInt8]) -> Bool) { (self.name, self.seeds, self.run) = (name, seeds, run) }
@@ -26,7 +27,7 @@ extension [UInt8] {
 
 @Suite("fuzzing")
 struct FuzzTests {
-    @Test("a parser takes the inputs from which its fuzzing starts, and survives their beginnings", arguments: FuzzTarget.all)
+    @Test("each parser accepts its seeds and survives their prefixes", arguments: FuzzTarget.all)
     func seeds(target: FuzzTarget) {
         for (number, seed) in target.seeds.enumerated() {
             #expect(target.run(seed), "seed \(number)")
@@ -46,7 +47,8 @@ struct FuzzTests {
     private let chosen = FuzzTarget.all.first { $0.name == environment["CONCLAVE_FUZZ_TARGET"] }
 
     extension FuzzTests {
-        /// For `Tests/fuzz`: makes a folder of seeds for each target, or for the one that is named, with which libFuzzer then goes on.
+        /// Entry point for `Tests/fuzz`. Writes a seed folder for every target. If one target is named, writes only its
+        /// seeds and then runs libFuzzer on it.
         @Test func drive() throws {
             let folder = try #require(environment["CONCLAVE_FUZZ_CORPUS"])
             for target in chosen.map({ [$0] }) ?? FuzzTarget.all {

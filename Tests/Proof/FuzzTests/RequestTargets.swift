@@ -11,7 +11,7 @@ import NIOCore
 @testable import HTTPServer
 @testable import Secrets
 
-/// What anybody who reaches the API's port can send.
+/// Fuzz targets for input that any client of the API port can send.
 extension FuzzTarget {
     private static let requests = [
         "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\nExpect: 100-continue\r\nConnection: close\r\n\r\n{}",
@@ -19,7 +19,7 @@ extension FuzzTarget {
         "GET /health HTTP/1.0\r\n\r\n",
     ]
 
-    /// The bytes arrive `step` at a time.
+    /// Feeds the input to the parser `step` bytes at a time.
     private static func parse(_ input: [UInt8], step: Int) -> (progress: HTTPRequestParser.Progress, layout: RequestLayout, bytes: [UInt8]) {
         var (parser, bytes, count, progress) = (HTTPRequestParser(), input, 0, HTTPRequestParser.Progress.incomplete)
         while count < input.count, progress == .incomplete {
@@ -35,7 +35,7 @@ extension FuzzTarget {
 
     static let http = FuzzTarget("http", texts: requests) { input in
         let (whole, split) = (parse(input, step: input.count), parse(input, step: 1 + input.count % 7))
-        precondition(whole.progress == split.progress, "how a request arrives makes no difference")
+        precondition(whole.progress == split.progress, "the result must not depend on how the input is split")
         guard case .complete = whole.progress else { return false }
         precondition(whole.bytes[whole.layout.body] == split.bytes[split.layout.body])
         return true
@@ -45,7 +45,7 @@ extension FuzzTarget {
         "json", texts: [#"{"SecretString":"a\n\ud83d\udd11é","a":[1,-0.5e+3,true,false,null,{}],"b":{"c":"\u0000\/"}}"#, "[[[[0]]]]"]
     ) { input in
         _ = try? JSONReader.readSecret(input.span.bytes)
-        let request = try? WireFormat.json(targetPrefix: "").read(input.span.bytes, secretMembers: Shapes.secretMembers)
+        let request = try? ServiceProtocol.json(targetPrefix: "").read(input.span.bytes, secretMembers: Shapes.secretMembers)
         return request != nil || (try? JSONReader.read(input.span.bytes)) != nil
     }
 
@@ -82,7 +82,7 @@ extension FuzzTarget {
         guard case .complete = progress else { return false }
         do throws(AuthenticationFailure) {
             _ = try verifier.verify(layout, in: bytes.span.bytes, now: signingTime)
-            precondition(bytes[layout.body].elementsEqual("{}".utf8), "only what was signed is taken")
+            precondition(bytes[layout.body].elementsEqual("{}".utf8), "only the signed body may be accepted")
         } catch {
             _ = error.message
         }

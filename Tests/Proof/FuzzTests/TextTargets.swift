@@ -13,7 +13,7 @@ import Policies
 
 @testable import State
 
-/// What users write: policies, tokens, schedules, files.
+/// Fuzz targets for text that users write: policies, tokens, schedules and files.
 extension FuzzTarget {
     private static let policyTexts = [
         #"""
@@ -45,7 +45,8 @@ extension FuzzTarget {
         return !policies.isEmpty
     }
 
-    /// Header and claims, a line each: behind Base64 and a signature, the fuzzer would never reach the claims.
+    /// The input is the header and the claims, one line each. The fuzzer would never reach the claims through Base64
+    /// and a signature.
     static let jwt = FuzzTarget(
         "jwt",
         texts: [
@@ -62,7 +63,7 @@ extension FuzzTarget {
         let parts = input.split(separator: UInt8(ascii: "\n"), maxSplits: 1).map { Array($0) }
         guard let token = try? WebIdentityToken(parts.map { Base64URL.encode($0) + "." }.joined() + "AAAA", now: TokenMaker.now) else { return false }
         precondition(
-            providerKeys.map { (try? token.verify(by: $0, audiences: [token.audience])) == nil } == true, "no token is good without its signature")
+            providerKeys.map { (try? token.verify(by: $0, audiences: [token.audience])) == nil } == true, "a token without a valid signature must be refused")
         guard let text = parts.last, let claims = try? JSONReader.read(text.span.bytes) else { return false }
         return (try? WebIdentity(claims, issuer: token.issuer, audience: token.audience)) != nil
     }
@@ -73,14 +74,14 @@ extension FuzzTarget {
         (try? JSONWebKeySet(input.text)) != nil
     }
 
-    /// An expression, and a duration behind a bar.
+    /// The input is a schedule expression, optionally followed by `|` and a duration.
     static let schedules = FuzzTarget(
         "schedules", texts: ["rate(10 days)|3h", "rate(4 hours)", "cron(0 8/12 ? 1-6 SUN#2 *)|2h", "cron(0 1 L JAN,MAR ? *)", "cron(0 4 ? * 2-6 *)"]
     ) { input in
         let parts = input.split(separator: UInt8(ascii: "|"), maxSplits: 1).map { Array($0).text }
         guard let schedule = try? RotationSchedule(RotationRules(expression: parts.first, duration: parts.dropFirst().first)) else { return false }
         let now = Timestamp(millisecondsSince1970: 1_789_123_698_000)
-        precondition(schedule.window(after: now).lowerBound > now && schedule.daysApart(after: now) > 0, "the next window is ahead")
+        precondition(schedule.window(after: now).lowerBound > now && schedule.daysApart(after: now) > 0, "the next window must be in the future")
         return true
     }
 
@@ -93,7 +94,7 @@ extension FuzzTarget {
         ]
     ) { input in
         let text = SecretBytes(copying: input.span.bytes)
-        text.withUnsafeBytes { _ = (EncryptedText.objection(toFile: $0, format: .env), EncryptedText.objection(toValue: $0)) }
+        text.withUnsafeBytes { _ = (EncryptedText.encryptionError(forFile: $0, format: .env), EncryptedText.encryptionError(forValue: $0)) }
         let dialects: [EnvironmentDialect?] = [nil] + EnvironmentDialect.allCases
         return dialects.map { EnvironmentReader.read(text, dialect: $0) }.allSatisfy { !$0.isEmpty }
     }

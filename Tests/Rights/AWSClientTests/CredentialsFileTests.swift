@@ -4,7 +4,7 @@ import Testing
 
 @testable import Crypto
 
-/// The key of a profile, as `ID SECRET TOKEN`; nil if it has none.
+/// Returns a profile's credentials as `ID SECRET TOKEN`, or nil if it has none.
 private func key(_ profile: String, _ text: String) -> String? { key(profile, bytes: Array(text.utf8)) }
 
 private func key(_ profile: String, bytes: [UInt8]) -> String? {
@@ -19,7 +19,7 @@ struct CredentialsFileTests {
         "[default]\naws_access_key_id = AKIA1\naws_secret_access_key = a/b+c=\n[app]\naws_access_key_id=AKIA2\naws_secret_access_key=d\n"
 
     @Test(
-        "a file is read as people write it",
+        "common file layouts are parsed",
         arguments: [
             plain,
             plain.split(separator: "\n", omittingEmptySubsequences: false).joined(separator: "\r\n"),
@@ -34,8 +34,8 @@ struct CredentialsFileTests {
         #expect(key("app", text) == "AKIA2 d")
     }
 
-    @Test("an editor on Windows may write UTF-16")
-    func wide() {
+    @Test("UTF-16 files from Windows editors are read")
+    func utf16() {
         var bytes: [UInt8] = [0xFF, 0xFE]
         for unit in Self.plain.utf16 { bytes += [UInt8(truncatingIfNeeded: unit), UInt8(truncatingIfNeeded: unit >> 8)] }
         #expect(key("app", bytes: bytes) == "AKIA2 d")
@@ -47,7 +47,7 @@ struct CredentialsFileTests {
     }
 
     @Test(
-        "half a key is none, and neither is that of another profile",
+        "an incomplete key or another profile's key is not returned",
         arguments: ["", "[x]", "aws_access_key_id=A\naws_secret_access_key=b", "[x]\naws_access_key_id=A\naws_secret_access_key=\n", plain])
     func nothing(text: String) { #expect(key("x", text) == nil) }
 }

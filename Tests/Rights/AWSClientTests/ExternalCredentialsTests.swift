@@ -3,7 +3,7 @@ import Testing
 
 @testable import AWSClient
 
-/// Only reads the variables: nothing is dialed.
+/// Only parses the variables; opens no connection.
 private func endpoint(_ url: String) throws -> ContainerEndpoint? {
     try ContainerEndpoint { $0 == "AWS_CONTAINER_CREDENTIALS_FULL_URI" ? url : nil }
 }
@@ -19,7 +19,7 @@ struct ExternalCredentialsTests {
         #expect(throws: CommandFailure.self) { try ContainerEndpoint { $0 == "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI" ? "/c" : nil } }
     }
 
-    @Test func aCommandIsSplitAsPythonDoes() {
+    @Test func aCommandIsSplitAsInPython() {
         #expect(CredentialProcess.split(#"a  "b c"'d\' \ e "" "\x\"" $F;"#) == ["a", #"b cd\"#, " e", "", #"\x""#, "$F;"])
         #expect(CredentialProcess.split("a 'b") == nil)
     }

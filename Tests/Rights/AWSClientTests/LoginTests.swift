@@ -19,21 +19,21 @@ struct LoginTests {
     }
 
     @Test(
-        "no server of AWS is asked",
+        "AWS endpoints are refused",
         arguments: ["us-east-1.signin.aws.amazon.com", "STS.amazonaws.com.", "sts.cn-north-1.amazonaws.com.cn", "signin.eu-west-1.api.aws"])
     func refusesAWS(host: String) throws {
-        let endpoint = try APIEndpoint.read("https://\(host)")
-        #expect(throws: ClientFailure.self) { try SignInServer(endpoint, authoritiesFile: nil) }
+        let endpoint = try APIEndpoint.parse("https://\(host)")
+        #expect(throws: ClientFailure.self) { try SignInClient(endpoint, authoritiesFile: nil) }
     }
 
     @Test(
-        "a cluster may run at AWS",
+        "customer hosts on AWS and lookalike names are allowed",
         arguments: ["c-1.elb.eu-west-1.amazonaws.com", "ec2-1-2-3-4.compute-1.amazonaws.com", "notamazon.com", "aws.example"])
-    func takesCustomers(host: String) { #expect(!AWSHost.isAWS(host)) }
+    func allowsCustomerHosts(host: String) { #expect(!AWSHost.isAWS(host)) }
 
-    @Test("each SDK's way to write the expiry is read", arguments: ["00:15:00Z", "00:15:00.123456789Z", "01:15:00+01:00"])
+    @Test("every SDK's expiry format is parsed", arguments: ["00:15:00Z", "00:15:00.123456789Z", "01:15:00+01:00"])
     func expiry(time: String) throws {
-        let text = try token(.generate()).cached.revealed.replacing("00:15:00Z", with: time)
+        let text = try token(.generate()).cacheFileContent.revealed.replacing("00:15:00Z", with: time)
         #expect(LoginToken(cached: SecretBytes(utf8: text))?.credentials.expiry == 900)
     }
 
@@ -51,13 +51,13 @@ struct LoginTests {
         #expect(try await cache.read(advice: "") == nil)
     }
 
-    @Test("signatures have 64 bytes, also when a number is short")
+    @Test("signatures have 64 bytes, even when r or s has leading zeros")
     func signatures() throws {
         let key = try ES256Key(pem: ES256Key.generate().pem())
         let verifier = try #require(VerifyingKey(curve: .p256, x: key.x, y: key.y))
         for byte in UInt8.min ... .max {
             let message = [byte]
-            let isAccepted = verifier.accepts(try key.sign(message), of: message.span.bytes, hash: .sha256)
+            let isAccepted = verifier.isValidSignature(try key.sign(message), of: message.span.bytes, hash: .sha256)
             #expect(isAccepted)
         }
     }

@@ -5,12 +5,13 @@ import Testing
 @Suite("Hosts of the credentials endpoint")
 struct LoopbackHostTests {
     @Test(
-        "this machine has these names",
+        "loopback hosts are accepted",
         arguments: ["localhost", "LOCALHOST:8445", "127.0.0.1", "127.0.0.1:8445", "127.8.9.10:1", "[::1]", "[::1]:8445", "[0:0::1]:80"])
     func own(header: String) { #expect(LoopbackHost.isNamed(by: header)) }
 
+    /// Any other name may belong to another machine, or to a web page that resolves it to this one.
     @Test(
-        "anything else may be a page's own name for it, or another machine",
+        "all other hosts are refused",
         arguments: [
             "", ":8445", "example.org", "localhost.example.org", "127.0.0.1.example.org", "example.org:8445", "localhost:8445:1", "localhost:",
             "localhost:x",

@@ -16,12 +16,12 @@ struct OutgoingProxyTests {
         ("[fd00::1]:443", "0.0.0.0/0", false), ("[::1]:443", "", true), ("[::ffff:127.0.0.1]:443", "", true), ("127.9.9.9:443", "", true),
         ("10.0.0.1:443", "/,10.0.0.0/,10.0.0.0/-1", false), ("a.example.org.:443", "example.org", true), ("example.org:443", "*.", false),
     ])
-    func exceptions(target: String, list: String, isDirect: Bool) throws {
+    func noProxyListIsMatched(target: String, list: String, isDirect: Bool) throws {
         let proxy = try choice(target, ["HTTPS_PROXY": "proxy:3128", "NO_PROXY": list])
         #expect((proxy == nil) == isDirect)
     }
 
-    @Test func anExceptionMayMatchTheAddressThatIsDialled() throws {
+    @Test func noProxyMayMatchTheDialledAddress() throws {
         let proxy = try choice("example.org:443", dialing: "10.0.0.1", ["HTTPS_PROXY": "proxy:3128", "NO_PROXY": "10.0.0.0/8"])
         #expect(proxy == nil)
     }

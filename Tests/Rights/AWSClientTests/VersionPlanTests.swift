@@ -3,15 +3,15 @@ import Testing
 @testable import AWSClient
 
 struct VersionPlanTests {
-    /// The labels of each version at the end: one is on one version at a time.
+    /// Returns each version's labels after the plan has run. A label is on only one version at a time.
     private func outcome(_ plan: VersionPlan) -> [Set<String>] {
         var labels = plan.writes.map { _ in Set<String>() }
         for write in plan.writes {
-            for place in labels.indices { labels[place].subtract(write.labels) }
+            for index in labels.indices { labels[index].subtract(write.labels) }
             labels[write.place] = Set(write.labels)
         }
-        if let borrower = plan.borrower { labels[borrower].remove("AWSPREVIOUS") }
-        if let lender = plan.lender { labels[lender].insert("AWSPREVIOUS") }
+        if let borrower = plan.removePreviousFrom { labels[borrower].remove("AWSPREVIOUS") }
+        if let lender = plan.restorePreviousTo { labels[lender].insert("AWSPREVIOUS") }
         return labels
     }
 
@@ -23,7 +23,7 @@ struct VersionPlanTests {
         [[], [], ["AWSPREVIOUS"], ["AWSCURRENT"]], [[], ["AWSCURRENT"]], [], [[], ["AWSCURRENT", "AWSPREVIOUS"]],
         [["AWSPREVIOUS", "LAST"], ["AWSCURRENT", "GREEN", "LIVE"], ["AWSPENDING"], []],
     ])
-    func everyVersionHasItsOwnLabelsAtTheEnd(labels: [[String]]) {
+    func everyVersionEndsUpWithItsOwnLabels(labels: [[String]]) {
         #expect(outcome(VersionPlan(labels)) == labels.map { Set($0) })
     }
 }

@@ -85,10 +85,10 @@ struct SigningKeyCacheTests {
         let verifier = table.verifier()
         table[Example.keyID] = Example.key()
         #expect(verifier.verdict(signed()).isAccepted)
-        #expect(verifier.cache.holds(Example.keyID))
+        #expect(verifier.cache.contains(Example.keyID))
         table[Example.keyID] = isDeleted ? nil : Example.key(isActive: false)
         #expect(verifier.verdict(signed()).failure == .unknownAccessKey)
-        #expect(!verifier.cache.holds(Example.keyID))
+        #expect(!verifier.cache.contains(Example.keyID))
         table[Example.keyID] = Example.key()
         #expect(verifier.verdict(signed()).isAccepted)
     }
@@ -136,7 +136,7 @@ struct SigningKeyCacheTests {
         let key = Example.key()
         func isDerived(_ day: UInt64) -> Bool {
             let before = cache.statistics.derivations
-            _ = cache.signingKey(of: key, day: day, forgetting: nil) { Self.anyKey(day) }
+            _ = cache.signingKey(of: key, day: day, evicting: nil) { Self.anyKey(day) }
             return cache.statistics.derivations > before
         }
         #expect(isDerived(1))
@@ -154,7 +154,7 @@ struct SigningKeyCacheTests {
     @Test func `the cache is bounded`() {
         let cache = SigningKeyCache()
         func use(_ i: Int) {
-            _ = cache.signingKey(of: Example.key(id: "K\(i)"), day: 1, forgetting: nil) { Self.anyKey(1) }
+            _ = cache.signingKey(of: Example.key(id: "K\(i)"), day: 1, evicting: nil) { Self.anyKey(1) }
         }
         let limit = SigningKeyCache.accessKeyCountMax
         for i in 0..<limit { use(i) }
@@ -162,7 +162,7 @@ struct SigningKeyCacheTests {
         use(0)
         #expect(cache.statistics.derivations == limit)
         use(limit)
-        #expect(cache.statistics.accessKeys == 1 && cache.holds("K\(limit)") && !cache.holds("K0"))
+        #expect(cache.statistics.accessKeys == 1 && cache.contains("K\(limit)") && !cache.contains("K0"))
     }
 
     private static func anyKey(_ day: UInt64) -> HMACKey {

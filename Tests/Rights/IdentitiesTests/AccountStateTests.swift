@@ -3,9 +3,9 @@ import Testing
 
 @testable import Identities
 
-/// What the operator says of an account, beside its alias.
+/// Tests the account settings that the operator controls.
 struct AccountStateTests {
-    @Test func `closing an account and naming it do not touch each other`() throws {
+    @Test func `disabling an account and setting its alias are independent`() throws {
         var iam = Example.empty
         #expect(!iam.isDisabled)
         try iam.createAlias("team")
@@ -20,24 +20,24 @@ struct AccountStateTests {
         #expect(!iam.isDisabled)
     }
 
-    @Test func `a row from before accounts could be closed is that of an open one`() throws {
+    @Test func `an older row without the disabled flag loads as enabled`() throws {
         var iam = Example.empty
         try iam.load(key: [RowKind.account.rawValue] + "account".utf8, content: Array(#"{"alias":"team"}"#.utf8))
         #expect(iam.alias == "team" && !iam.isDisabled)
     }
 
-    @Test func `sources of policies have the order of the policies`() throws {
-        var office = Office()
-        let ann = try office.user("ann").identity
-        try office.group("ops")
-        try office.iam.addUser("ann", toGroup: "ops")
+    @Test func `policy sources are in the same order as the policies`() throws {
+        var fixture = AccountFixture()
+        let ann = try fixture.user("ann").identity
+        try fixture.group("ops")
+        try fixture.iam.addUser("ann", toGroup: "ops")
         for (name, holder) in [("b", PolicyHolder.group("ops")), ("a", .user("ann"))] {
-            try office.iam.attachPolicy(try office.policy(name, Example.allowRead), to: holder)
-            try office.iam.putInlinePolicy("inline-\(name)", Example.allowAll, on: holder)
+            try fixture.iam.attachPolicy(try fixture.policy(name, Example.allowRead), to: holder)
+            try fixture.iam.putInlinePolicy("inline-\(name)", Example.allowAll, on: holder)
         }
-        let sources = office.iam.policySources(ofPrincipal: ann.id)
+        let sources = fixture.iam.policySources(ofPrincipal: ann.id)
         #expect(sources.map(\.name) == ["inline-a", "a", "inline-b", "b"])
         #expect(sources.map(\.holder) == ["ann", "ann", "ops", "ops"])
-        #expect(office.iam.policies(ofUser: ann.id)?.identity.policies.map(\.arn) == sources.map(\.arn))
+        #expect(fixture.iam.policies(ofUser: ann.id)?.identity.policies.map(\.arn) == sources.map(\.arn))
     }
 }

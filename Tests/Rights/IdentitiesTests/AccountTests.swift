@@ -3,73 +3,73 @@ import Testing
 @testable import Identities
 
 struct TagTests {
-    private static func office() throws -> (Office, things: [TaggedThing]) {
-        var office = Office()
-        try office.user("x")
-        try office.role("x")
-        try office.profile("x")
-        let policy = try office.policy("x")
-        let provider = try office.iam.createOpenIDProvider("https://x.example.com", at: 0).arn
-        return (office, [.user("x"), .role("x"), .instanceProfile("x"), .policy(arn: policy), .openIDProvider(arn: provider)])
+    private static func makeFixture() throws -> (AccountFixture, things: [TaggableResource]) {
+        var fixture = AccountFixture()
+        try fixture.user("x")
+        try fixture.role("x")
+        try fixture.profile("x")
+        let policy = try fixture.policy("x")
+        let provider = try fixture.iam.createOpenIDProvider("https://x.example.com", at: 0).arn
+        return (fixture, [.user("x"), .role("x"), .instanceProfile("x"), .policy(arn: policy), .openIDProvider(arn: provider)])
     }
 
-    @Test func lifeOfTags() throws {
-        var (office, things) = try Self.office()
-        for thing in things {
-            try office.iam.tag(thing, [Tag(key: "b", value: "1"), Tag(key: "a", value: "")])
-            try office.iam.tag(thing, [Tag(key: "b", value: "2")])
-            #expect(try walk(by: 1) { try office.iam.tags(of: thing, $0) }.all == [Tag(key: "a", value: ""), Tag(key: "b", value: "2")])
-            try office.iam.untag(thing, ["b", "unknown"])
-            #expect(try office.iam.tags(of: thing, .whole).elements.map(\.key) == ["a"])
+    @Test func tagLifecycle() throws {
+        var (fixture, resources) = try Self.makeFixture()
+        for resource in resources {
+            try fixture.iam.tag(resource, [IAMTag(key: "b", value: "1"), IAMTag(key: "a", value: "")])
+            try fixture.iam.tag(resource, [IAMTag(key: "b", value: "2")])
+            #expect(try paginate(by: 1) { try fixture.iam.tags(of: resource, $0) }.all == [IAMTag(key: "a", value: ""), IAMTag(key: "b", value: "2")])
+            try fixture.iam.untag(resource, ["b", "unknown"])
+            #expect(try fixture.iam.tags(of: resource, .whole).elements.map(\.key) == ["a"])
         }
-        // An update keeps the place.
-        try office.iam.tag(.user("x"), [Tag(key: "0", value: "")])
-        try office.iam.tag(.user("x"), [Tag(key: "a", value: "new")])
-        #expect(try office.iam.user(.name("x")).tags.map(\.key) == ["a", "0"])
+        // Updating a tag keeps its position.
+        try fixture.iam.tag(.user("x"), [IAMTag(key: "0", value: "")])
+        try fixture.iam.tag(.user("x"), [IAMTag(key: "a", value: "new")])
+        #expect(try fixture.iam.user(.name("x")).tags.map(\.key) == ["a", "0"])
     }
 
-    @Test("the case of keys does not count on users and roles") func caseOfKeys() throws {
-        var (office, things) = try Self.office()
-        let tags = [Tag(key: "Key", value: "1"), Tag(key: "key", value: "2")]
-        for thing in things.prefix(2) {
+    @Test("tag keys are case-insensitive only on users and roles") func caseOfKeys() throws {
+        var (fixture, resources) = try Self.makeFixture()
+        let tags = [IAMTag(key: "Key", value: "1"), IAMTag(key: "key", value: "2")]
+        for resource in resources.prefix(2) {
             #expect(throws: IdentityFailure.invalid("Duplicate tag keys found. Please note that Tag keys are case insensitive.")) {
-                try office.iam.tag(thing, tags)
+                try fixture.iam.tag(resource, tags)
             }
-            try office.iam.tag(thing, [tags[0]])
-            try office.iam.tag(thing, [tags[1]])
-            #expect(try office.iam.tags(of: thing, .whole).elements == [tags[1]])
-            try office.iam.untag(thing, ["KEY"])
-            #expect(try office.iam.tags(of: thing, .whole).elements.isEmpty)
+            try fixture.iam.tag(resource, [tags[0]])
+            try fixture.iam.tag(resource, [tags[1]])
+            #expect(try fixture.iam.tags(of: resource, .whole).elements == [tags[1]])
+            try fixture.iam.untag(resource, ["KEY"])
+            #expect(try fixture.iam.tags(of: resource, .whole).elements.isEmpty)
         }
-        for thing in things.dropFirst(2) {
-            try office.iam.tag(thing, tags)
-            #expect(throws: IdentityFailure.invalid("Duplicate tag keys found.")) { try office.iam.tag(thing, [tags[0], tags[0]]) }
-            try office.iam.untag(thing, ["KEY", "key"])
-            #expect(try office.iam.tags(of: thing, .whole).elements == [tags[0]])
+        for resource in resources.dropFirst(2) {
+            try fixture.iam.tag(resource, tags)
+            #expect(throws: IdentityFailure.invalid("Duplicate tag keys found.")) { try fixture.iam.tag(resource, [tags[0], tags[0]]) }
+            try fixture.iam.untag(resource, ["KEY", "key"])
+            #expect(try fixture.iam.tags(of: resource, .whole).elements == [tags[0]])
         }
     }
 
     @Test func refusals() throws {
-        var (office, things) = try Self.office()
-        for thing in things {
+        var (fixture, resources) = try Self.makeFixture()
+        for resource in resources {
             #expect(throws: IdentityFailure.invalid("Tag keys beginning with aws: are reserved for system use.")) {
-                try office.iam.tag(thing, [Tag(key: "AWS:x", value: "")])
+                try fixture.iam.tag(resource, [IAMTag(key: "AWS:x", value: "")])
             }
-            try office.iam.tag(thing, (0..<50).map { Tag(key: "\($0)", value: "") })
+            try fixture.iam.tag(resource, (0..<50).map { IAMTag(key: "\($0)", value: "") })
             #expect(throws: IdentityFailure.limit("The number of tags has reached the maximum limit.")) {
-                try office.iam.tag(thing, [Tag(key: "50", value: "")])
+                try fixture.iam.tag(resource, [IAMTag(key: "50", value: "")])
             }
         }
         let provider = Example.arn("oidc-provider/y.example.com")
         #expect(throws: IdentityFailure.noSuch("OpenId connect Provider \(provider) cannot be found.")) {
-            try office.iam.untag(.openIDProvider(arn: provider), ["k"])
+            try fixture.iam.untag(.openIDProvider(arn: provider), ["k"])
         }
-        #expect(throws: IdentityFailure.noSuch("Instance Profile y cannot be found.")) { try office.iam.tags(of: .instanceProfile("y"), .whole) }
+        #expect(throws: IdentityFailure.noSuch("Instance Profile y cannot be found.")) { try fixture.iam.tags(of: .instanceProfile("y"), .whole) }
     }
 }
 
 struct OpenIDProviderTests {
-    @Test func lifeOfAProvider() throws {
+    @Test func providerLifecycle() throws {
         var iam = Example.empty
         let url = "https://oidc.eks.eu-north-1.amazonaws.com:443/id/ABC"
         let (first, second) = (String(repeating: "a", count: 40), String(repeating: "b", count: 40))
@@ -100,7 +100,7 @@ struct OpenIDProviderTests {
         #expect(try iam.createOpenIDProvider(url, at: 0).keySet == nil)
     }
 
-    @Test func `a trailing slash is a member of the row, and no part of its key`() throws {
+    @Test func `a trailing slash is stored in the row, not in its key`() throws {
         var iam = Example.empty
         let provider = try iam.createOpenIDProvider("https://a.example.com:8443/t/", at: 1)
         #expect(provider.arn == Example.arn("oidc-provider/a.example.com:8443/t/") && provider.url == "a.example.com:8443/t/")
@@ -135,7 +135,7 @@ struct OpenIDProviderTests {
 }
 
 struct ReportTests {
-    @Test func anotherAliasTakesThePlaceOfTheFirst() throws {
+    @Test func aNewAliasReplacesTheOldOne() throws {
         var iam = Example.empty
         #expect(iam.alias == nil)
         try iam.createAlias("one")
@@ -146,66 +146,66 @@ struct ReportTests {
         #expect(iam.alias == nil)
     }
 
-    @Test func anAliasIsOneAccounts() throws {
-        var theirs = Office(in: "210987654321")
+    @Test func anAliasIsUniqueAcrossAccounts() throws {
+        var theirs = AccountFixture(in: "210987654321")
         try theirs.iam.createAlias("one")
-        var office = Office(others: Town(accounts: [theirs.iam]))
-        #expect(throws: IdentityFailure.exists("The account alias one already exists.")) { try office.iam.createAlias("one") }
-        try office.iam.createAlias("two")
-        #expect(office.iam.alias == "two")
+        var fixture = AccountFixture(others: FixedOtherAccounts(accounts: [theirs.iam]))
+        #expect(throws: IdentityFailure.exists("The account alias one already exists.")) { try fixture.iam.createAlias("one") }
+        try fixture.iam.createAlias("two")
+        #expect(fixture.iam.alias == "two")
     }
 
     @Test func summary() throws {
-        var office = Office()
-        try office.user("a")
-        try office.role("a")
-        let arn = try office.policy("a")
-        _ = try office.iam.createPolicyVersion(arn, document: Example.allowAll, asDefault: false, at: 0)
-        let summary = Dictionary(uniqueKeysWithValues: office.iam.summary(hasRootKeys: true).map { ($0.name, $0.value) })
+        var fixture = AccountFixture()
+        try fixture.user("a")
+        try fixture.role("a")
+        let arn = try fixture.policy("a")
+        _ = try fixture.iam.createPolicyVersion(arn, document: Example.allowAll, asDefault: false, at: 0)
+        let summary = Dictionary(uniqueKeysWithValues: fixture.iam.summary(hasRootKeys: true).map { ($0.name, $0.value) })
         #expect([summary["Users"], summary["Groups"], summary["Roles"], summary["Policies"], summary["PolicyVersionsInUse"]] == [1, 0, 1, 1, 2])
         #expect([summary["UsersQuota"], summary["RolePolicySizeQuota"]] == [5_000, 10_240])
     }
 
-    @Test func anAccountGrowsToItsLimitOnly() throws {
-        var office = Office()
+    @Test func anAccountCannotGrowBeyondItsQuota() throws {
+        var fixture = AccountFixture()
         let quota = Quota("IdentityBytesPerAccount", 2_000)
-        let small = office.iam
-        try office.user("ann")
-        try office.iam.checkGrowth(since: small, quota: quota)
-        for number in 0..<40 { try office.user("user-\(number)") }
+        let small = fixture.iam
+        try fixture.user("ann")
+        try fixture.iam.checkGrowth(since: small, quota: quota)
+        for number in 0..<40 { try fixture.user("user-\(number)") }
         #expect(throws: IdentityFailure.limit("Cannot exceed quota for IdentityBytesPerAccount: 2000")) {
-            try office.iam.checkGrowth(since: small, quota: quota)
+            try fixture.iam.checkGrowth(since: small, quota: quota)
         }
-        // Whoever has too much can give it up, step by step.
-        let large = office.iam
-        try office.iam.deleteUser("user-7")
-        try office.iam.checkGrowth(since: large, quota: quota)
-        // What is read from the state weighs the same.
+        // An account over its quota can still shrink step by step.
+        let large = fixture.iam
+        try fixture.iam.deleteUser("user-7")
+        try fixture.iam.checkGrowth(since: large, quota: quota)
+        // An account loaded from its rows has the same size.
         var copy = Example.empty
-        for row in office.iam.takeChanges() { if let content = row.content { try copy.load(key: row.key, content: content) } }
-        try copy.checkGrowth(since: office.iam, quota: Quota("", 0))
-        try office.iam.checkGrowth(since: copy, quota: Quota("", 0))
+        for row in fixture.iam.takeChanges() { if let content = row.content { try copy.load(key: row.key, content: content) } }
+        try copy.checkGrowth(since: fixture.iam, quota: Quota("", 0))
+        try fixture.iam.checkGrowth(since: copy, quota: Quota("", 0))
     }
 
-    @Test func aFullAccountDeactivatesALostKey() throws {
-        var office = Office()
-        try office.user("ann")
-        let key = try office.key(of: "ann")
-        let full = office.iam
-        try office.iam.setAccessKey(key, of: .name("ann"), active: false)
-        try office.iam.checkGrowth(since: full, quota: Quota("", 0))
+    @Test func aFullAccountCanStillDeactivateAKey() throws {
+        var fixture = AccountFixture()
+        try fixture.user("ann")
+        let key = try fixture.key(of: "ann")
+        let full = fixture.iam
+        try fixture.iam.setAccessKey(key, of: .name("ann"), active: false)
+        try fixture.iam.checkGrowth(since: full, quota: Quota("", 0))
     }
 
-    @Test func usersOfAPolicy() throws {
-        var office = Office()
-        let arn = try office.policy("p")
-        try office.user("ann", path: "/x/", boundary: arn)
-        try office.user("bea")
-        try office.group("ops")
-        try office.role("app", boundary: arn)
-        for holder in [PolicyHolder.user("bea"), .group("ops"), .role("app")] { try office.iam.attachPolicy(arn, to: holder) }
+    @Test func entitiesUsingAPolicyAreListed() throws {
+        var fixture = AccountFixture()
+        let arn = try fixture.policy("p")
+        try fixture.user("ann", path: "/x/", boundary: arn)
+        try fixture.user("bea")
+        try fixture.group("ops")
+        try fixture.role("app", boundary: arn)
+        for holder in [PolicyHolder.user("bea"), .group("ops"), .role("app")] { try fixture.iam.attachPolicy(arn, to: holder) }
         func names(kind: EntityKind? = nil, path: String = "/", usage: PolicyUsage? = nil) throws -> [String] {
-            try walk(by: 1) { try office.iam.users(ofPolicy: arn, $0, kind: kind, pathPrefix: path, usage: usage) }.all.map(\.identity.name)
+            try paginate(by: 1) { try fixture.iam.entities(ofPolicy: arn, $0, kind: kind, pathPrefix: path, usage: usage) }.all.map(\.identity.name)
         }
         #expect(try names() == ["ops", "app", "ann", "bea"])
         #expect(try names(kind: .user) == ["ann", "bea"])
@@ -214,56 +214,56 @@ struct ReportTests {
         #expect(try names(usage: .permissions) == ["ops", "app", "bea"])
     }
 
-    @Test func detailsOfEverything() throws {
-        var office = Office()
-        let arn = try office.policy("p")
-        try office.policy("q")
-        try office.user("ann")
-        try office.group("ops")
-        try office.role("app")
-        try office.profile("web")
-        try office.iam.addUser("ann", toGroup: "ops")
-        try office.iam.addRole("app", toInstanceProfile: "web")
-        try office.iam.attachPolicy(arn, to: .user("ann"))
-        try office.iam.attachPolicy("arn:aws:iam::aws:policy/AdministratorAccess", to: .group("ops"))
-        try office.iam.putInlinePolicy("inline", Example.allowRead, on: .role("app"))
+    @Test func detailsCoverAllEntities() throws {
+        var fixture = AccountFixture()
+        let arn = try fixture.policy("p")
+        try fixture.policy("q")
+        try fixture.user("ann")
+        try fixture.group("ops")
+        try fixture.role("app")
+        try fixture.profile("web")
+        try fixture.iam.addUser("ann", toGroup: "ops")
+        try fixture.iam.addRole("app", toInstanceProfile: "web")
+        try fixture.iam.attachPolicy(arn, to: .user("ann"))
+        try fixture.iam.attachPolicy("arn:aws:iam::aws:policy/AdministratorAccess", to: .group("ops"))
+        try fixture.iam.putInlinePolicy("inline", Example.allowRead, on: .role("app"))
 
-        let details = office.iam.details(.whole).elements
+        let details = fixture.iam.details(.whole).elements
         #expect(details.count == 6)
-        #expect(try walk(by: 1) { office.iam.details($0) }.all == details)
-        let ann = try #require(office.iam.details(.whole, kinds: [.user]).elements.first)
-        #expect(ann.entity == .user(try office.iam.user(.name("ann")), groups: ["ops"]))
+        #expect(try paginate(by: 1) { fixture.iam.details($0) }.all == details)
+        let ann = try #require(fixture.iam.details(.whole, kinds: [.user]).elements.first)
+        #expect(ann.entity == .user(try fixture.iam.user(.name("ann")), groups: ["ops"]))
         #expect(ann.attachedPolicies == [.init(name: "p", arn: arn)])
-        let app = try #require(office.iam.details(.whole, kinds: [.role]).elements.first)
-        #expect(app.entity == .role(try office.iam.role("app"), profiles: [try office.iam.instanceProfile("web")]))
+        let app = try #require(fixture.iam.details(.whole, kinds: [.role]).elements.first)
+        #expect(app.entity == .role(try fixture.iam.role("app"), profiles: [try fixture.iam.instanceProfile("web")]))
         #expect(app.inlinePolicies == [.init(name: "inline", document: Example.allowRead)])
-        #expect(office.iam.details(.whole, kinds: [.localPolicy]).elements.count == 2)
-        #expect(office.iam.details(.whole, kinds: [.awsPolicy]).elements.count == 1)
-        // One that has the name of one of AWS's hides nobody.
-        try office.policy("AdministratorAccess")
-        #expect(try walk(by: 1) { office.iam.details($0) }.all.count == 7)
+        #expect(fixture.iam.details(.whole, kinds: [.localPolicy]).elements.count == 2)
+        #expect(fixture.iam.details(.whole, kinds: [.awsPolicy]).elements.count == 1)
+        // A customer-managed policy does not hide an AWS-managed policy with the same name.
+        try fixture.policy("AdministratorAccess")
+        #expect(try paginate(by: 1) { fixture.iam.details($0) }.all.count == 7)
     }
 
     @Test func pathsAreFoundForNames() throws {
-        var office = Office()
-        try office.user("ann", path: "/a/b/")
-        #expect(office.iam.withPath(Example.arn("user/ann")) == Example.arn("user/a/b/ann"))
+        var fixture = AccountFixture()
+        try fixture.user("ann", path: "/a/b/")
+        #expect(fixture.iam.withPath(Example.arn("user/ann")) == Example.arn("user/a/b/ann"))
         for arn in [Example.arn("user/x"), Example.arn("role/ann"), Example.arn("user/c/ann"), "*", "arn:aws:iam::999999999999:user/ann"] {
-            #expect(office.iam.withPath(arn) == arn)
+            #expect(fixture.iam.withPath(arn) == arn)
         }
     }
 
-    @Test("policies can ask about the tags and the boundary of what a call is about") func factsOfAResource() throws {
-        var office = Office()
-        try office.user("ann", path: "/a/")
-        let limit = try office.policy("limit")
-        try office.iam.setBoundary(limit, ofUser: "ann")
-        let tag = Tag(key: "team", value: "x")
-        for thing in [TaggedThing.user("ann"), .policy(arn: limit)] { try office.iam.tag(thing, [tag]) }
-        let ann = office.iam.facts(of: Example.arn("user/ANN"))
+    @Test("a resource's tags and boundary are available to policy conditions") func resourceAttributes() throws {
+        var fixture = AccountFixture()
+        try fixture.user("ann", path: "/a/")
+        let limit = try fixture.policy("limit")
+        try fixture.iam.setBoundary(limit, ofUser: "ann")
+        let tag = IAMTag(key: "team", value: "x")
+        for resource in [TaggableResource.user("ann"), .policy(arn: limit)] { try fixture.iam.tag(resource, [tag]) }
+        let ann = fixture.iam.resourceAttributes(of: Example.arn("user/ANN"))
         #expect(ann.arn == Example.arn("user/a/ann") && ann.tags == [tag] && ann.permissionsBoundary == limit)
-        #expect(office.iam.facts(of: limit).tags == [tag])
-        let missing = office.iam.facts(of: Example.arn("role/ann"))
+        #expect(fixture.iam.resourceAttributes(of: limit).tags == [tag])
+        let missing = fixture.iam.resourceAttributes(of: Example.arn("role/ann"))
         #expect(missing.arn == Example.arn("role/ann") && missing.tags.isEmpty && missing.permissionsBoundary == nil)
     }
 }

@@ -3,8 +3,8 @@ import Testing
 @testable import Identities
 
 struct NameTests {
-    @Test("an access key's id tells the account", arguments: ["000000000000", "000000000001", "123456789012", "999999999999"])
-    func accessKeyIDsTellTheAccount(_ account: String) {
+    @Test("an access key ID encodes its account", arguments: ["000000000000", "000000000001", "123456789012", "999999999999"])
+    func accessKeyIDsEncodeTheAccount(_ account: String) {
         for random: UInt8 in [0x00, 0x5A, 0xFF] {
             for prefix in [AccessKeyID.Prefix.longTerm, .temporary] {
                 let id = AccessKeyID.make(prefix: prefix, account: account, random: [UInt8](repeating: random, count: AccessKeyID.randomByteCount))
@@ -15,13 +15,13 @@ struct NameTests {
         }
     }
 
-    /// The layout is AWS's: tools that read accounts out of ids read ours.
-    @Test func accessKeyIDsAreLaidOutAsByAWS() {
+    /// The layout matches AWS's, so tools that extract the account from a key ID also work on these IDs.
+    @Test func accessKeyIDsUseTheAWSLayout() {
         #expect(AccessKeyID.make(prefix: .longTerm, account: "123456789012", random: [0, 0, 0, 0, 0]) == "AKIARZPUZDIKAAAAAAAA")
     }
 
     @Test(arguments: ["", "AKIA", "AKIAIOSFODNN7EXAMPLE", "AKIARZPUZDIKAAAAAAA", "AKIA7777777777777777", "AKIAR0PUZDIKAAAAAAAA"])
-    func otherIDsTellNothing(_ id: String) {
+    func otherIDsYieldNoAccount(_ id: String) {
         #expect(AccessKeyID.account(of: id) == nil)
     }
 
@@ -31,27 +31,27 @@ struct NameTests {
         #expect(id.hasPrefix(prefix.rawValue))
     }
 
-    @Test("long names stay apart in keys of few bytes") func longNamesStayApart() {
+    @Test("long names get distinct sort keys of bounded size") func longNamesStayDistinct() {
         let long = String(repeating: "ü", count: 300)
-        let places = [long, long + "a", long + "b"].map { Place($0) }
-        #expect(Set(places).count == 3)
-        #expect(places.allSatisfy { $0.text.utf8.count <= Place.byteCountMax })
-        #expect(places.allSatisfy { Place($0.text) == $0 })
+        let sortKeys = [long, long + "a", long + "b"].map { SortKey($0) }
+        #expect(Set(sortKeys).count == 3)
+        #expect(sortKeys.allSatisfy { $0.text.utf8.count <= SortKey.byteCountMax })
+        #expect(sortKeys.allSatisfy { SortKey($0.text) == $0 })
     }
 
-    @Test("what no page ended with is no marker", arguments: ["", "x", "bogus", "AAAA", "AAAAAAAA", "ABCDEFGHIJKLMNOP", "ÄÖÜ"])
+    @Test("a marker that no page returned is refused", arguments: ["", "x", "bogus", "AAAA", "AAAAAAAA", "ABCDEFGHIJKLMNOP", "ÄÖÜ"])
     func madeUpMarkersAreRefused(_ marker: String) {
         #expect(throws: IdentityFailure.validation("Invalid Marker.")) { try PageRequest(marker: marker) }
     }
 
-    @Test func markersFitTheModel() throws {
-        var office = Office()
-        try office.user(String(repeating: "a", count: 64))
-        try office.user("b")
-        let tags = (0..<3).map { Tag(key: "\($0)" + String(repeating: "語", count: 127), value: "") }
-        try office.iam.tag(.user("b"), tags)
-        let page = try office.iam.tags(of: .user("b"), .page(of: 1))
+    @Test func markersFitTheAPILengthLimit() throws {
+        var fixture = AccountFixture()
+        try fixture.user(String(repeating: "a", count: 64))
+        try fixture.user("b")
+        let tags = (0..<3).map { IAMTag(key: "\($0)" + String(repeating: "語", count: 127), value: "") }
+        try fixture.iam.tag(.user("b"), tags)
+        let page = try fixture.iam.tags(of: .user("b"), .page(of: 1))
         #expect(try #require(page.marker).count <= 320)
-        #expect(try walk(by: 1) { try office.iam.tags(of: .user("b"), $0) }.all == tags)
+        #expect(try paginate(by: 1) { try fixture.iam.tags(of: .user("b"), $0) }.all == tags)
     }
 }

@@ -3,11 +3,11 @@ import Testing
 
 @testable import Policies
 
-/// Decisions that somebody else has written down, in the form of iam.md section 8.1: one row a line, or a list of rows, in the file that `IAM_CORPUS`
-/// names. No corpus is part of the repository.
+/// Checks decisions against a third-party corpus in the format of iam.md section 8.1. `IAM_CORPUS` names the file,
+/// which holds one row per line or a JSON list of rows. The repository contains no corpus.
 struct CorpusTests {
     private static let path = ProcessInfo.processInfo.environment["IAM_CORPUS"]
-    /// Rows of the corpus that this form was made for.
+    /// The number of rows in the corpus that this format was designed for.
     private static let rowCount = 286
 
     private static let rows: [Row] = {
@@ -17,22 +17,22 @@ struct CorpusTests {
     }()
 
     @Test(.enabled(if: path != nil, "on request: set IAM_CORPUS to a file of decisions"))
-    func `the corpus is whole`() { #expect(Self.rows.count == Self.rowCount) }
+    func `the corpus is complete`() { #expect(Self.rows.count == Self.rowCount) }
 
     @Test(.enabled(if: path != nil, "on request: set IAM_CORPUS to a file of decisions"), arguments: rows.filter { !$0.hasGuards })
-    func `decisions are those of the corpus`(_ row: Row) throws {
+    func `decisions match the corpus`(_ row: Row) throws {
         #expect(try row.decide() == row.text("expect"))
     }
 
     struct Row: CustomTestStringConvertible, @unchecked Sendable {
-        /// Plain JSON, which nobody changes.
+        /// Plain JSON that is never mutated, which makes `@unchecked Sendable` safe.
         private let members: [String: Any]
 
         init(_ members: [String: Any]) { self.members = members }
 
         var testDescription: String { text("id") }
 
-        /// Whether it needs service control policies, which Conclave does not have.
+        /// Whether the row needs service control policies, which Conclave does not have.
         var hasGuards: Bool { (members["guards"] as? [Any])?.isEmpty == false }
 
         func text(_ name: String) -> String { members[name] as? String ?? "" }
@@ -78,7 +78,8 @@ struct CorpusTests {
             return policies.isEmpty ? nil : PolicySet(policies)
         }
 
-        /// Of one document or a list. They count as stored, for other engines let more pass.
+        /// Parses one document or a list. They are parsed as stored documents, because other engines validate less
+        /// strictly.
         private static func policies(_ json: Any?, _ use: PolicyUse) throws -> [Policy] {
             let documents = json as? [Any] ?? (json is [String: Any] ? [json as Any] : [])
             return try documents.map { document in

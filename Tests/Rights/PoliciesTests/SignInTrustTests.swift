@@ -14,21 +14,21 @@ struct SignInTrustTests {
 
     private let key = #""Bool":{"conclave:SignIn":"true"}"#
 
-    @Test("only an Allow that requires the key counts")
+    @Test("only an Allow that requires conclave:SignIn enables sign-in")
     func optIn() throws {
         #expect(try policy("i.example", key).forSignIn != nil)
         #expect(try policy("i.example", #""BoolIfExists":{"conclave:SignIn":"true"}"#).forSignIn == nil)
         #expect(try policy("i.example", #""StringEquals":{"i.example:sub":"a"}"#).forSignIn == nil)
     }
 
-    @Test("the key alone leaves a role open, and is refused for a public issuer")
+    @Test("conclave:SignIn alone leaves a role open, and is refused for a public issuer")
     func exposure() throws {
         #expect(try policy("i.example", key).trustExposure == .allSubjects("i.example"))
         #expect(throws: PolicyError.self) { try policy("accounts.google.com", key) }
     }
 
     @Test(
-        "what sign-in verifies names an owner at a public issuer, but only with the key",
+        "claims verified at sign-in pin the owner at a public issuer, but only with conclave:SignIn",
         arguments: [
             ("gitlab.com", "groups", "acme/payments"), ("gitlab.com", "email", "a@acme.example"), ("accounts.google.com", "domain", "acme.example"),
         ])

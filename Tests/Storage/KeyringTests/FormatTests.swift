@@ -4,14 +4,15 @@ import Testing
 
 @testable import Keyring
 
-/// Nodes of several versions read these, and every ciphertext is bound to the last.
-@Suite("Bytes of keyrings")
+/// These formats must stay stable: nodes of different versions read them, and every ciphertext is bound to its
+/// associated data.
+@Suite("Keyring encodings")
 struct FormatTests {
-    /// Length, then the bytes.
+    /// Encodes a length-prefixed field.
     private func field(_ bytes: some Collection<UInt8>) -> [UInt8] { [0, 0, UInt8(bytes.count >> 8), UInt8(bytes.count & 0xFF)] + bytes }
     private func field(_ text: String) -> [UInt8] { field(text.utf8) }
 
-    @Test func `a file`() throws {
+    @Test func `the keyring file has a fixed encoding`() throws {
         let file = KeyringFile(
             clusterID: "c", sealKind: "file", rootKeyID: "r", sealedRootKey: [1, 2], keys: [KeyringFile.Key(reference: "domain/1", wrapped: [3])])
         let keys = [0, 0, 0, 1] + field("domain/1") + field([3])
@@ -23,7 +24,7 @@ struct FormatTests {
         #expect(KeyringFile(decoding: bytes + [0]) == nil)
     }
 
-    @Test func `keys for a node that joins`() {
+    @Test func `the keys for a joining node have a fixed encoding`() {
         let keyring = Keyring.forTesting(clusterID: "c")
         let root = keyring.root.withUnsafeBytes { [UInt8]($0) }
         let keys = keyring.file.keys.flatMap { field($0.reference) + field($0.wrapped) }
@@ -31,17 +32,17 @@ struct FormatTests {
         #expect(keyring.exportForJoin().withUnsafeBytes { [UInt8]($0) } == bytes)
     }
 
-    @Test func `what is authenticated with a ciphertext`() {
+    @Test func `associated data has a fixed encoding`() {
         var data = AssociatedData(cluster: "c", purpose: .value, keyReference: "r")
         data.append("text")
         data.append("bytes".utf8.span.bytes)
         data.append(258)
-        let place = field("c") + field("secret-value") + field("r")
-        let bytes = Array("conclave-aad-v1".utf8) + place + field("text") + field("bytes") + field([0, 0, 0, 0, 0, 0, 1, 2])
+        let prefix = field("c") + field("secret-value") + field("r")
+        let bytes = Array("conclave-aad-v1".utf8) + prefix + field("text") + field("bytes") + field([0, 0, 0, 0, 0, 0, 1, 2])
         #expect(data.bytes == bytes)
     }
 
-    @Test func `associated data of any length loses no byte`() {
+    @Test func `associated data of any length is kept whole`() {
         for count in 500...700 {
             var data = AssociatedData(cluster: "c", purpose: .value, keyReference: "r")
             let (head, text) = (data.bytes, String(repeating: "x", count: count))
@@ -49,8 +50,8 @@ struct FormatTests {
             data.append("end")
             let length: [UInt8] = [0, 0, UInt8(count >> 8), UInt8(count & 0xFF)]
             let bytes = head + length + Array(text.utf8) + field("end")
-            let lent = data.withBytes { $0.withUnsafeBytes { [UInt8]($0) } }
-            #expect(data.bytes == bytes && lent == bytes)
+            let borrowed = data.withBytes { $0.withUnsafeBytes { [UInt8]($0) } }
+            #expect(data.bytes == bytes && borrowed == bytes)
         }
     }
 }

@@ -19,7 +19,7 @@ struct KnownAnswerTests {
         for value in UInt8(1)...255 { #expect(Shamir.multiply(value, Shamir.inverse(value)) == 1) }
     }
 
-    @Test("Shamir: section 9 of draft-mcgrew-tss-03, both ways")
+    @Test("Shamir: section 9 of draft-mcgrew-tss-03, split and combine")
     func shamir() {
         let (text, first, second) = (bytes("7465737400"), bytes("B9FA07E185"), bytes("F5409B4511"))
         #expect(reveal(Shamir.combine([(1, secret(first)), (2, secret(second))])) == text)
@@ -36,8 +36,9 @@ struct KnownAnswerTests {
         #expect(X25519.sharedSecret(alice, [UInt8](repeating: 0, count: 32)) == nil && X25519.sharedSecret(alice, []) == nil)
     }
 
-    /// NIST's fixed inputs are random bytes without a label. So its case proves the block, and the block proves ours.
-    @Test("SP 800-108: the first case of NIST's KDFCTR for HMAC-SHA-256 with a counter of 32 bits in front")
+    /// NIST's fixed inputs are random bytes without a label. The NIST vector therefore verifies `block`, and `block`
+    /// verifies `KBKDF`.
+    @Test("SP 800-108: NIST's first KDFCTR vector for HMAC-SHA-256 with a leading 32-bit counter")
     func derivation() {
         let key = HMACKey(secret(bytes("dd1d91b7d90b2bd3138533ce92b272fbf8a369316aefe242e659cc0ae238afe0")))
         func block(_ fixed: String) -> [UInt8] { key.authenticate(bytes("00000001" + fixed).span.bytes).bytes }
@@ -47,7 +48,7 @@ struct KnownAnswerTests {
         #expect(reveal(derived) == block("aaaa00bbbb00000100"))
     }
 
-    @Test("slots that an independent program has made open")
+    @Test("seal slots written by an independent implementation can be opened")
     func slots() throws {
         let encoded = bytes(
             "010466696c650466696c65007813be4feaeaf204c7fd3358fc9c00721881d174278128227ec674f37f7fe97b6d0101097365616c2f6669"
@@ -61,7 +62,7 @@ struct KnownAnswerTests {
         #expect(reveal(keyring.root) == root && keyring.seals == [Seal(.first, recipient: key.recipient)])
     }
 
-    @Test("the bytes of each kind of label")
+    @Test("each kind of seal label has a fixed encoding")
     func labels() {
         let key = ExternalKey(endpoint: "e", region: "r", keyID: "k", credentialsFile: "c", authoritiesFile: nil)
         let cases: [(SealLabel.Source, String)] = [
@@ -82,7 +83,7 @@ struct ShareTests {
     static let text = "conclave-share-v1-0C00-20G3-0G2G-C1R8-1450-P30D-1R7H-048J-2CA1-A5GQ-30CH-M6RW-3MF1-YF7A"
     let share = Share(number: 3, value: secret(Array(0..<32)))
 
-    @Test("are read as people write them")
+    @Test("shares are parsed despite differences in case, spacing and lookalike characters")
     func reading() throws {
         let text = Self.text
         #expect(reveal(share.text) == Array(text.utf8))
@@ -94,8 +95,8 @@ struct ShareTests {
         }
     }
 
-    @Test("a wrong or missing character is noticed wherever it is")
-    func slips() {
+    @Test("a wrong or missing character is detected at any position")
+    func typos() {
         let right = Array(Self.text.utf8)
         for index in 18..<right.count where right[index] != UInt8(ascii: "-") {
             var typed = right
@@ -106,7 +107,7 @@ struct ShareTests {
         }
     }
 
-    @Test("every choice of enough gives the key, and none of fewer", arguments: 2...6)
+    @Test("any set of shares that meets the threshold recovers the key, and no smaller set does", arguments: 2...6)
     func choices(threshold: Int) throws {
         let key = SealKey.random()
         let shares = try #require(ShareSet.split(key, into: 6, threshold: threshold)).shares
@@ -117,21 +118,21 @@ struct ShareTests {
         }
     }
 
-    @Test("one that is repeated or forged does not spoil those before it")
+    @Test("a repeated or forged share does not discard earlier shares")
     func collecting() throws {
         let key = SealKey.random()
         let (set, shares) = try #require(ShareSet.split(key, into: 255, threshold: 2))
         var collector = ShareCollector(for: [.first, SealLabel(name: "s", source: .shares(set))])
         try collector.add(shares[254])
         #expect(throws: ShareError.repeated(number: 255)) { try collector.add(shares[254]) }
-        #expect(throws: ShareError.foreign) { try collector.add(share) }
+        #expect(throws: ShareError.wrongShareSet) { try collector.add(share) }
         #expect(collector.key == nil)
         try collector.add(shares[0])
         #expect(collector.key?.recipient == key.recipient)
     }
 }
 
-@Suite("Several seals")
+@Suite("Multiple seals")
 struct SealTests {
     let directory: TemporaryDirectory
     let keyring: Keyring
@@ -145,7 +146,7 @@ struct SealTests {
         try keyring.changeSeals(at: path) { $0 + [Seal(SealLabel(name: "second", source: .credential(name: "c")), recipient: second.recipient)] }
     }
 
-    @Test("each opens the file until it is removed, and the last stays")
+    @Test("each seal opens the file until it is removed, and the last cannot be removed")
     func removing() throws {
         for key in [first, second] { #expect(try Keyring.open(path: path, seal: key).seals == keyring.seals) }
         try keyring.changeSeals(at: path) { Array($0.dropFirst()) }
@@ -154,7 +155,7 @@ struct SealTests {
         #expect(try Keyring.open(path: path, seal: second).seals.count == 1)
     }
 
-    @Test("a new root key comes under a seal that is not at hand, and the old one does not lead to it")
+    @Test("a new root key is wrapped for an unavailable seal, and the old root key cannot open it")
     func rotating() throws {
         let root = SecretBytes.random(count: 32)
         let keys = Keyring.newKeys(clusterID: "c", root: WrappingKey(reference: "root/new", key: root, cluster: "c"))
@@ -164,7 +165,7 @@ struct SealTests {
         #expect(throws: KeyringError.notAuthentic) { try sealed.open(root: keyring.root) }
     }
 
-    @Test("no byte of the file can be altered, and no public half is in it")
+    @Test("altering any byte is detected, and the file does not reveal a seal's public key")
     func altered() {
         let whole = keyring.encoded
         #expect(whole.firstRange(of: second.recipient.bytes) == nil)

@@ -4,7 +4,7 @@ import Synchronization
 
 @testable import State
 
-/// Puts something between the operations and the real log.
+/// Wraps the real log so that a test can intercept proposals and read barriers.
 final class InterposedLog: ReplicatedLog {
     typealias Completion = @Sendable (Result<Outcome, ProposalFailure>) -> Void
 
@@ -17,11 +17,12 @@ final class InterposedLog: ReplicatedLog {
     let staleness = Mutex<UInt64?>(nil)
     var stalenessMilliseconds: UInt64? { staleness.withLock { $0 } }
 
-    /// - Parameter before: Called with each proposal; lets it go on, later if it likes, or says why it is refused.
+    /// - Parameter before: Called for each proposal. It either calls the closure, now or later, to let the proposal
+    ///   proceed, or returns a failure to refuse it.
     init(
         _ inner: MemoryLog,
-        before: @escaping @Sendable (Mutation, MemoryLog, @escaping @Sendable () -> Void) -> ProposalFailure? = { _, _, goOn in
-            goOn()
+        before: @escaping @Sendable (Mutation, MemoryLog, @escaping @Sendable () -> Void) -> ProposalFailure? = { _, _, proceed in
+            proceed()
             return nil
         }
     ) {
@@ -47,8 +48,8 @@ final class InterposedLog: ReplicatedLog {
     var isReadableNow: Bool { barrierFailure.withLock { $0 == nil } && !delaysBarriers.load(ordering: .relaxed) }
 }
 
-/// Hands a test the log that it makes inside a closure.
-final class Held: Sendable {
+/// Gives a test access to a log that it creates inside a closure.
+final class LogHolder: Sendable {
     let log = Mutex<InterposedLog?>(nil)
 
     func keep(_ log: InterposedLog) -> InterposedLog {

@@ -6,17 +6,17 @@ import Identities
 
 @testable import State
 
-/// Somebody with credentials, as an SDK holds them.
+/// A caller with credentials, as an SDK holds them.
 struct TestCaller: Sendable {
     let service: TestService
     let signer: RequestSigner
-    /// Of a session.
+    /// The session token, for temporary credentials.
     var token: String?
 
     var accessKeyID: String { signer.accessKeyID }
 
-    /// A call of AWS Security Token Service, or of IAM.
-    func ask(_ action: String, _ parameters: [String: String] = [:], of name: String = "sts") async throws -> TestAnswer {
+    /// Calls an action of STS or IAM.
+    func call(_ action: String, _ parameters: [String: String] = [:], of name: String = "sts") async throws -> TestAnswer {
         let form = TestService.form(action, parameters)
         var signer = signer
         signer.service = name
@@ -27,15 +27,15 @@ struct TestCaller: Sendable {
         return try await service.send(headers: headers + signature.map { ($0.name, $0.value) }, body: form)
     }
 
-    /// A call that hands out credentials, and who has them then.
+    /// Calls an action that issues credentials, and returns a caller that uses them.
     func session(_ action: String, _ parameters: [String: String] = [:]) async throws -> TestCaller {
-        try service.session(try await ask(action, parameters))
+        try service.session(try await call(action, parameters))
     }
 
     /// The caller's ARN, as the service sees it.
-    func arn() async throws -> String? { try await ask("GetCallerIdentity").element("Arn") }
+    func arn() async throws -> String? { try await call("GetCallerIdentity").element("Arn") }
 
-    /// What comes of reading a secret.
+    /// Calls GetSecretValue.
     func read(_ secret: String) async throws -> TestAnswer {
         try await service.call("GetSecretValue", ["SecretId": secret], as: signer, token: token)
     }
@@ -47,12 +47,12 @@ extension TestService {
             .map { "\($0.key)=\($0.value.addingPercentEncoding(withAllowedCharacters: .alphanumerics) ?? "")" }.joined(separator: "&")
     }
 
-    /// A call of AWS Security Token Service by the root.
-    func askAsRoot(_ action: String, _ parameters: [String: String] = [:]) async throws -> TestAnswer {
+    /// Calls an STS action as the root user.
+    func callSTSAsRoot(_ action: String, _ parameters: [String: String] = [:]) async throws -> TestAnswer {
         try await query(Self.form(action, parameters))
     }
 
-    /// Who has the credentials in an answer.
+    /// Returns a caller that uses the credentials in `answer`.
     func session(_ answer: TestAnswer) throws -> TestCaller {
         guard let id = answer.element("AccessKeyId"), let secret = answer.element("SecretAccessKey"), let token = answer.element("SessionToken")
         else {
@@ -68,7 +68,7 @@ extension TestService {
         TestCaller(service: self, signer: try await makeUser(name, policy: policy))
     }
 
-    /// Makes a role; its ARN.
+    /// Creates a role and returns its ARN.
     @discardableResult
     func role(
         _ name: String, path: String = "/", trust: String, policy: String? = nil, seconds: Int = 3_600, of account: String = account
@@ -83,12 +83,12 @@ extension TestService {
     }
 }
 
-/// A policy of one statement.
+/// Returns a policy with one Allow statement.
 func policy(_ actions: String..., on resource: String = "*") -> String {
     jsonText(["Version": "2012-10-17", "Statement": ["Effect": "Allow", "Action": actions, "Resource": resource] as [String: any Sendable]])
 }
 
-/// A trust policy of one statement.
+/// Returns a trust policy with one Allow statement.
 func trust(
     _ principal: String = TestService.account, _ actions: [String] = ["sts:AssumeRole"], if condition: [String: [String: String]] = [:]
 ) -> String {
@@ -97,7 +97,7 @@ func trust(
 }
 
 extension TestAnswer {
-    /// Text of the first element of a name in an answer in XML.
+    /// Returns the text of the first XML element with this name.
     func element(_ name: String) -> String? {
         guard let start = body.range(of: "<\(name)>"), let end = body.range(of: "</\(name)>", range: start.upperBound..<body.endIndex) else {
             return nil
@@ -107,6 +107,6 @@ extension TestAnswer {
         }
     }
 
-    /// The refusal in XML, if it is one.
+    /// The answer parsed as an XML error.
     var error: TestRefusal { TestRefusal(status: status, type: element("Code") ?? "", message: element("Message")) }
 }

@@ -12,14 +12,14 @@ import Testing
 
 @testable import State
 
-/// Users, roles and their policies, made without the API of IAM, and calls by them.
+/// Creates users, roles and policies without the IAM API, and makes calls as those principals.
 extension TestService {
-    /// Another account than ``account``, for ``makeAccount(_:)``.
+    /// A second account ID, for ``makeAccount(_:)``.
     static let otherAccount = "210987654321"
 
     struct RefusedChange: Error { var outcome: Outcome }
 
-    /// Changes who is who and may do what in an account.
+    /// Changes an account's identities and policies through the log.
     @discardableResult
     func changeIdentities<Output>(
         of account: String = TestService.account, _ change: (inout AccountIdentities) throws -> Output
@@ -31,7 +31,8 @@ extension TestService {
         return output
     }
 
-    /// What changes them, for the log. It is good until somebody else changes them.
+    /// Builds the mutation for an identity change without proposing it. It is valid until the account's identities
+    /// change again.
     func identityChange<Output>(
         of account: String = TestService.account, _ change: (inout AccountIdentities) throws -> Output
     ) throws -> (mutation: Mutation, output: Output) {
@@ -44,9 +45,9 @@ extension TestService {
         return (Mutation(account: id, at: now, keyTerm: store.keyring.currentTerm, command: command), output)
     }
 
-    private var second: Int64 { now.millisecondsSince1970 / 1_000 }
+    private var nowSeconds: Int64 { now.millisecondsSince1970 / 1_000 }
 
-    /// Makes a user with a policy, if there is one, and gives what signs for it.
+    /// Creates a user with an optional inline policy, and returns a signer for its access key.
     ///
     /// - Parameter boundary: The document of a permissions boundary.
     func makeUser(
@@ -57,31 +58,31 @@ extension TestService {
         let wrapped = store.keyring.wrapCredential(secret, accessKeyID: id, account: account)
         try await changeIdentities(of: account) { identities in
             let boundary = try boundary.map {
-                try identities.createPolicy("\(name)-boundary", document: $0, id: newID(.policy), at: second).identity.arn
+                try identities.createPolicy("\(name)-boundary", document: $0, id: newID(.policy), at: nowSeconds).identity.arn
             }
-            _ = try identities.createUser(name, boundary: boundary, id: newID(.user), at: second)
+            _ = try identities.createUser(name, boundary: boundary, id: newID(.user), at: nowSeconds)
             if let policy { try identities.putInlinePolicy("p", policy, on: .user(name)) }
-            _ = try identities.createAccessKey(of: .name(name), id: id, wrappedSecret: wrapped, at: second)
+            _ = try identities.createAccessKey(of: .name(name), id: id, wrappedSecret: wrapped, at: nowSeconds)
         }
         return RequestSigner(accessKeyID: id, secret: secret, region: Self.region, service: "secretsmanager")
     }
 
-    /// Makes a role with a policy, if there is one.
+    /// Creates a role with an optional inline policy.
     @discardableResult
     func makeRole(_ name: String, policy: String? = nil, in account: String = TestService.account) async throws -> Role {
         let trust = #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"AWS":"\#(account)"},"Action":"sts:AssumeRole"}}"#
         return try await changeIdentities(of: account) { identities in
-            let role = try identities.createRole(name, trustPolicy: trust, id: newID(.role), at: second)
+            let role = try identities.createRole(name, trustPolicy: trust, id: newID(.role), at: nowSeconds)
             if let policy { try identities.putInlinePolicy("p", policy, on: .role(name)) }
             return role
         }
     }
 
-    /// Opens the session `s` in a role.
+    /// Opens a session named `s` in a role.
     ///
-    /// - Parameter policy: The document that narrows it down.
+    /// - Parameter policy: The session policy document.
     func openSession(in role: Role, policy: String? = nil) throws -> (signer: RequestSigner, token: String) {
-        var session = Session(.role(id: role.identity.id, name: role.identity.name), name: "s", issuedAt: second, expiresAt: second + 3_600)
+        var session = Session(.role(id: role.identity.id, name: role.identity.name), name: "s", issuedAt: nowSeconds, expiresAt: nowSeconds + 3_600)
         session.policy = policy
         let account = String(role.identity.arn.split(separator: ":")[3])
         let id = AccessKeyID.make(prefix: .temporary, account: account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
@@ -94,14 +95,14 @@ extension TestService {
 
     // MARK: Calls
 
-    /// The same as ``call(_:json:more:)``, by somebody else.
+    /// Like ``call(_:json:more:)``, but signed by `signer`.
     ///
-    /// - Parameter token: Of a session.
+    /// - Parameter token: The session token, for temporary credentials.
     func call(_ operation: String, json body: String, as signer: RequestSigner, token: String? = nil) async throws -> TestAnswer {
         try await begin(operation, json: body, as: signer, token: token).get()
     }
 
-    /// The same, for tests that do something meanwhile.
+    /// Starts a call signed by `signer` without awaiting it, so that a test can act while it runs.
     func begin(_ operation: String, json body: String, as signer: RequestSigner, token: String? = nil) -> EventLoopFuture<TestAnswer> {
         var headers = [("host", Self.host), ("content-type", "application/x-amz-json-1.1"), ("x-amz-target", "secretsmanager.\(operation)")]
         if let token { headers.append(("x-amz-security-token", token)) }
@@ -115,25 +116,25 @@ extension TestService {
         try await call(operation, json: jsonText(members), as: signer, token: token)
     }
 
-    /// Makes a secret and tells its ARN.
+    /// Creates a secret and returns its ARN.
     func makeSecret(_ name: String, _ more: [String: any Sendable] = [:]) async throws -> String {
         try await create(name, "value", more)
         return try #require(try await ok("DescribeSecret", ["SecretId": name]).string("ARN"))
     }
 
-    /// Puts a policy on a secret, as the root.
+    /// Sets a secret's resource policy as the root user.
     func attach(_ policy: String, to secret: String) async throws {
         try await ok("PutResourcePolicy", ["SecretId": secret, "ResourcePolicy": policy])
     }
 }
 
-/// Policy documents of one statement or several.
+/// Builds policy documents and statements.
 enum Document {
     static func of(_ statements: String...) -> String { #"{"Version":"2012-10-17","Statement":[\#(statements.joined(separator: ","))]}"# }
 
     /// - Parameters:
-    ///   - principal: JSON; nil for policies on callers.
-    ///   - condition: JSON.
+    ///   - principal: The principal as JSON; nil for identity policies.
+    ///   - condition: The condition as JSON.
     static func statement(
         _ effect: String, _ actions: [String] = ["secretsmanager:*"], not: Bool = false, on resource: String = "*", principal: String? = nil,
         if condition: String? = nil
@@ -143,7 +144,7 @@ enum Document {
             + (principal.map { #","Principal":\#($0)"# } ?? "") + (condition.map { #","Condition":\#($0)"# } ?? "") + "}"
     }
 
-    /// One that allows.
+    /// Returns an Allow statement.
     static func statement(
         _ actions: [String] = ["secretsmanager:*"], not: Bool = false, on resource: String = "*", principal: String? = nil,
         if condition: String? = nil
@@ -156,7 +157,7 @@ enum Document {
 }
 
 extension TestRefusal {
-    /// AWS's sentence, word for word (iam.md 4.1).
+    /// AWS's exact access-denied message (iam.md 4.1).
     static func denied(_ caller: String, _ action: String, on resource: String?, _ reason: String) -> TestRefusal {
         service(
             "AccessDeniedException",

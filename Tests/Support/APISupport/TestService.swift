@@ -23,13 +23,14 @@ import Testing
 @testable import Watch
 @testable import conclave
 
-/// The whole API in this process: a real log, a real store in a temporary folder, and signed requests into the responder.
+/// Runs the whole API in this process, with a real log and a real store in a temporary folder. Signed requests go
+/// straight to the responder.
 final class TestService: Sendable {
     static let account = "123456789012"
     static let region = "us-east-1"
     static let host = "secrets.test"
     static let accessKeyID = "AKIDEXAMPLE"
-    /// The published example of AWS's documentation.
+    /// The example key published in AWS's documentation.
     private static let secretKey = SecretBytes(copying: "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY".utf8.span.bytes)
 
     let services: Services
@@ -52,10 +53,10 @@ final class TestService: Sendable {
     }
 
     /// - Parameters:
-    ///   - level: What every node of the cluster is known to know.
-    ///   - wrap: Puts something between the operations and the log.
-    ///   - logger: Gets the responder's line per request.
-    ///   - extra: A service of the test's own, beside those that ship.
+    ///   - level: The cluster's feature level.
+    ///   - logger: Receives the responder's log line for each request.
+    ///   - extra: A test service to offer in addition to the shipped ones.
+    ///   - wrap: Wraps the log that operations use, so that a test can intercept it.
     init(
         level: FeatureLevel = .newest, logger: Logger? = nil, extra: (service: Service, component: any Component)? = nil,
         wrap: (MemoryLog) -> any ReplicatedLog = { $0 }
@@ -77,23 +78,24 @@ final class TestService: Sendable {
         ]
         try store.environment.write { [store] txn in
             try store.passMembership([], level: level, at: 1, term: 0, in: &txn)
-            for (place, command) in first.enumerated() {
+            for (index, command) in first.enumerated() {
                 let mutation = Mutation(account: account, at: clock.now, keyTerm: keyring.currentTerm, command: command)
-                _ = try store.apply(mutation, at: UInt64(place + 2), in: &txn)
+                _ = try store.apply(mutation, at: UInt64(index + 2), in: &txn)
             }
         }
         log = MemoryLog(stateMachine: store, appliedIndex: UInt64(first.count + 1), logger: quiet) { preconditionFailure($0) }
         let applier = log.applier
         recorder = AccessRecorder(
             log: log, keyTerm: keyring.currentTerm, clock: { clock.now }, whenVisible: { applier.whenEverythingIsVisible($0) })
-        // Capabilities make their components from a running node, and there is none here.
+        // Capabilities build their components from a running node. There is none here, so the components are built
+        // directly.
         var components: [any Component] = [
-            KeyDirectory(store: store, applier: applier), recorder, SecretPolicyPresence(store: store, applier: applier),
-            RunnerRegister { _ in [] },
-            FunctionSessions(), ClusterDescriber { throw NoCluster() }, Watchers(feed: store.changeFeed, log: log),
+            KMSKeyCache(store: store, applier: applier), recorder, SecretPolicyPresenceCache(store: store, applier: applier),
+            RunnerRegistry { _ in [] },
+            FunctionSessions(), ClusterDescriber { throw NoCluster() }, WatcherRegistry(feed: store.changeFeed, log: log),
             IdentityProviders(handle: StateHandle(store: store, log: log, visibility: applier) { clock.now }, logger: quiet),
         ]
-        var offered = Conclave.services.filter { !$0.components.contains { $0 == LookDesk.self } }
+        var offered = Conclave.services.filter { !$0.components.contains { $0 == AdminQueryContext.self } }
         if let extra {
             components.append(extra.component)
             offered.append(extra.service)
@@ -116,7 +118,7 @@ final class TestService: Sendable {
 
     deinit {
         log.close()
-        // A folder that is left behind does no harm.
+        // A leftover temporary folder is harmless.
         try? FileManager.default.removeItem(at: directory)
     }
 
@@ -126,9 +128,9 @@ final class TestService: Sendable {
 
     // MARK: Calls
 
-    /// A signed call of an operation, as an AWS client makes it.
+    /// Makes a signed Secrets Manager call, as an AWS client would.
     ///
-    /// - Parameter more: Further headers, which the signature does not cover.
+    /// - Parameter more: Additional headers, which the signature does not cover.
     func call(_ operation: String, json body: String, more: [(String, String)] = []) async throws -> TestAnswer {
         let headers = [("content-type", "application/x-amz-json-1.1"), ("x-amz-target", "secretsmanager.\(operation)")]
         return try await send(headers: signed(headers, body, for: "secretsmanager") + more, body: body)
@@ -139,7 +141,7 @@ final class TestService: Sendable {
         return try await send(headers: signed(headers, body, for: "kms"), body: body)
     }
 
-    /// A KMS key that is open to every account; its ARN.
+    /// Creates a KMS key that every account may use, and returns its ARN.
     @discardableResult
     func makeKey(_ alias: String) async throws -> String {
         let policy = #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":"*","Action":"kms:*","Resource":"*"}}"#
@@ -149,14 +151,14 @@ final class TestService: Sendable {
         return arn
     }
 
-    /// A signed form, as clients of the Query protocol send it.
+    /// Sends a signed form, as clients of the Query protocol do.
     ///
-    /// - Parameter service: The one that it is signed for.
+    /// - Parameter service: The service name to sign for.
     func query(_ form: String, service: String = "sts") async throws -> TestAnswer {
         try await send(headers: signed([("content-type", "application/x-www-form-urlencoded; charset=utf-8")], form, for: service), body: form)
     }
 
-    /// Begins a signed call of any service that speaks AWS JSON.
+    /// Starts a signed call to any service that uses the AWS JSON protocol.
     func begin(target: String, of service: String, _ members: [String: any Sendable], from client: ClientPresence) throws -> EventLoopFuture<
         TestAnswer
     > {
@@ -164,7 +166,7 @@ final class TestService: Sendable {
         return begin(headers: try signed(headers, body, for: service), body: body, client: client)
     }
 
-    /// A signed POST to Lambda.
+    /// Sends a signed POST to Lambda.
     func lambda(_ path: String, _ members: [String: any Sendable], headers: [(String, String)] = []) async throws -> TestAnswer {
         let body = jsonText(members)
         return try await send(path: path, headers: signed(headers, body, path: path, for: "lambda"), body: body)
@@ -184,7 +186,7 @@ final class TestService: Sendable {
         try await call(operation, json: jsonText(members), more: more)
     }
 
-    /// A call that must succeed.
+    /// Makes a call and throws unless it succeeds.
     @discardableResult
     func ok(_ operation: String, _ members: [String: any Sendable] = [:]) async throws -> TestAnswer {
         let answer = try await call(operation, members)
@@ -197,12 +199,13 @@ final class TestService: Sendable {
         var answer: TestAnswer
     }
 
-    /// Any request, on the event loop, as the connection hands it over.
+    /// Passes a raw request to the responder on the event loop, as a connection would.
     func send(method: String = "POST", path: String = "/", headers: [(String, String)], body: String) async throws -> TestAnswer {
         try await begin(method: method, path: path, headers: headers, body: body).get()
     }
 
-    /// The same, for tests that do something meanwhile: what is submitted to the event loop after it finds the request begun.
+    /// Starts a raw request without awaiting it. Any task submitted to the event loop afterwards runs after the request
+    /// has started.
     func begin(
         method: String = "POST", path: String = "/", headers: [(String, String)], body: String, client: ClientPresence = ClientPresence()
     ) -> EventLoopFuture<TestAnswer> {
@@ -217,11 +220,11 @@ final class TestService: Sendable {
         }.map { response in
             TestAnswer(
                 status: Int(response.status), contentType: response.contentType, headers: response.headers, body: String(buffer: response.body),
-                isFromStranger: response.isFromStranger)
+                isUnauthenticated: response.isUnauthenticated)
         }
     }
 
-    /// Another account in the cluster, as the operator makes it.
+    /// Creates another account, as an operator would.
     func makeAccount(_ id: String) async throws {
         guard let account = AccountID(id) else { preconditionFailure("twelve digits are an account") }
         let mutation = Mutation(account: account, at: clock.now, keyTerm: store.keyring.currentTerm, command: .createAccount)
@@ -232,14 +235,14 @@ final class TestService: Sendable {
 
     // MARK: Shorthand
 
-    /// Stores the days of the reads so far.
+    /// Stores the last-accessed days of all reads so far.
     func storeAccessDays() async throws {
         recorder.flush()
-        // A mutation behind them: once it is answered, they have been applied.
+        // Propose one more mutation: once it completes, the flushed ones have been applied.
         try await makeAccount(Self.account)
     }
 
-    /// A secret with a value; its version's id.
+    /// Creates a secret with a value and returns the version ID.
     @discardableResult
     func create(_ name: String, _ value: String = "value", _ more: [String: any Sendable] = [:]) async throws -> String {
         let token = newToken()
@@ -249,7 +252,7 @@ final class TestService: Sendable {
         return token
     }
 
-    /// A new version; its id.
+    /// Adds a version and returns its ID.
     @discardableResult
     func put(_ name: String, _ value: String = "another", stages: [String]? = nil) async throws -> String {
         let token = newToken()
@@ -259,40 +262,40 @@ final class TestService: Sendable {
         return token
     }
 
-    /// Names of a ListSecrets call, in order.
+    /// Returns the secret names from a ListSecrets call, in order.
     func list(_ members: [String: any Sendable] = [:]) async throws -> [String] {
         try await ok("ListSecrets", members).list("SecretList").compactMap { $0["Name"] as? String }
     }
 
-    /// Labels by version id, as DescribeSecret tells them.
+    /// Returns the staging labels by version ID, as DescribeSecret reports them.
     func stages(_ name: String) async throws -> [String: [String]] {
         try await ok("DescribeSecret", ["SecretId": name]).json["VersionIdsToStages"] as? [String: [String]] ?? [:]
     }
 }
 
-/// What came back.
+/// An HTTP response from the API.
 struct TestAnswer: Sendable {
     var status: Int
     var contentType: String
     var headers: [HTTPHeader] = []
     var body: String
-    /// Whether it slows the connection down.
-    var isFromStranger = false
+    /// Whether the request was unauthenticated, which counts toward throttling its connection.
+    var isUnauthenticated = false
 
-    /// Empty if the body is no JSON object.
+    /// The parsed body, or empty if it is not a JSON object.
     var json: [String: Any] { (try? JSONSerialization.jsonObject(with: Data(body.utf8))) as? [String: Any] ?? [:] }
     func string(_ name: String) -> String? { json[name] as? String }
     func list(_ name: String) -> [[String: Any]] { json[name] as? [[String: Any]] ?? [] }
     var names: Set<String> { Set(json.keys) }
 
-    /// The refusal, if it is one.
+    /// The answer parsed as a JSON error.
     var refusal: TestRefusal {
         let (message, other) = (string("Message"), string("message"))
         return TestRefusal(status: status, type: string("__type") ?? "", message: message == other ? message : "\(json): the spellings differ")
     }
 }
 
-/// An error as the wire has it. Its text has two names there.
+/// An error response. On the wire, its text appears under both `Message` and `message`.
 struct TestRefusal: Equatable, Sendable, CustomStringConvertible {
     var status = 400
     var type: String
@@ -301,7 +304,7 @@ struct TestRefusal: Equatable, Sendable, CustomStringConvertible {
     static func service(_ type: String, _ message: String) -> TestRefusal { TestRefusal(type: type, message: message) }
     static func validation(_ message: String) -> TestRefusal { service("ValidationException", message) }
     static func serialization(_ message: String? = nil) -> TestRefusal { TestRefusal(type: "SerializationException", message: message) }
-    /// An error without a text.
+    /// An error without a message.
     static func bare(_ type: String) -> TestRefusal { TestRefusal(type: type) }
 
     static let notFound = TestRefusal.service("ResourceNotFoundException", "Secrets Manager can't find the specified secret.")
@@ -317,7 +320,7 @@ struct TestRefusal: Equatable, Sendable, CustomStringConvertible {
     var description: String { "\(status) \(type): \(message ?? "(no text)")" }
 }
 
-/// A filter of ListSecrets.
+/// Returns a ListSecrets filter.
 func filter(_ key: String, _ values: [String]) -> [String: any Sendable] { ["Key": key, "Values": values] }
 
 func newToken() -> String { UUID().uuidString.lowercased() }

@@ -135,7 +135,7 @@ final class PromisedAnswers: Sendable {
     }
 
     func answer(_ path: String, body: ByteBuffer? = nil) {
-        let response = HTTPResponse(status: 200, body: body ?? ByteBuffer(string: path), isFromStranger: isFromStranger)
+        let response = HTTPResponse(status: 200, body: body ?? ByteBuffer(string: path), isUnauthenticated: isFromStranger)
         promises.withLock { $0.removeValue(forKey: path) }?.succeed(response)
     }
 

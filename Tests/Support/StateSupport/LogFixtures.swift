@@ -55,9 +55,9 @@ final class RecordingStateMachine: ReplicatedStateMachine {
     func openMutation(_ sealed: [UInt8]) throws -> Mutation { try Mutation(decoding: sealed.span.bytes) }
     func installFromPeer(snapshot path: String, willShow: (UInt64) -> Void) throws -> SnapshotSummary { preconditionFailure("nobody proposes one") }
 
-    func store(_ deferred: DeferredDebts, in transaction: inout WriteTransaction) {}
+    func store(_ deferred: DeferredPendingRecords, in transaction: inout WriteTransaction) {}
 
-    func apply(_ mutation: Mutation, at index: UInt64, term: UInt64, in transaction: inout WriteTransaction, deferring: DeferredDebts) throws
+    func apply(_ mutation: Mutation, at index: UInt64, term: UInt64, in transaction: inout WriteTransaction, deferring: DeferredPendingRecords) throws
         -> Outcome
     {
         if fullDiskFailures.load(ordering: .relaxed) > 0 {

@@ -8,8 +8,8 @@ import Keyring
 
 @testable import State
 
-/// A cluster that can be paired with others.
-final class Place {
+/// One region's cluster, which can be paired with others.
+final class RegionFixture {
     let region: String
     let fixture: StoreFixture
 
@@ -21,19 +21,19 @@ final class Place {
 
     var store: StateStore { fixture.store }
 
-    /// How its operator and those of other regions know it.
-    var card: Region {
+    /// The description of this cluster that other regions store when they pair with it.
+    var regionInfo: Region {
         Region(name: region, clusterID: "cluster of \(region)", authorityPEM: "CA of \(region)", endpoints: [.of("\(region).example:1")])
     }
 
-    func pair(with other: Place) throws {
-        for (one, another) in [(self, other), (other, self)] { _ = try one.apply(.pair(another.card, token: nil)) }
+    func pair(with other: RegionFixture) throws {
+        for (one, another) in [(self, other), (other, self)] { _ = try one.apply(.pair(another.regionInfo, token: nil)) }
     }
 
     @discardableResult
     func apply(_ command: RegionCommand) throws -> Outcome { try fixture.apply(.region(command)) }
 
-    /// - Parameter suffix: Of the ARN.
+    /// - Parameter suffix: The suffix of the secret's ARN.
     @discardableResult
     func create(_ name: String, _ value: String, suffix: String = "AbC123", replicas: ReplicaRequest? = nil) throws -> Outcome {
         let command = CreateSecret(secret: .of(name, suffix: suffix), version: .of("v1", value, in: name))
@@ -47,7 +47,7 @@ final class Place {
         try replication(name)?.replicas.first { $0.region == region }?.status
     }
 
-    /// What callers see of a secret, and its replicas must have too.
+    /// Returns the caller-visible content of a secret, which its replicas must match.
     func content(_ name: String) throws -> Content? {
         guard let record = try fixture.record(name) else { return nil }
         var content = Content(
@@ -79,10 +79,10 @@ final class Place {
     }
 }
 
-/// Brings what waits in one cluster to another, as the leader's task does, but for the encryption.
+/// Delivers pending replication from one cluster to another, as the leader's task does, but without encryption.
 struct TestDelivery {
-    let sender: Place
-    let receiver: Place
+    let sender: RegionFixture
+    let receiver: RegionFixture
     private(set) var session: UInt64 = 0
     private var position: UInt64 = 0
 
@@ -91,15 +91,15 @@ struct TestDelivery {
         var command: RegionCommand
     }
 
-    /// Begins a session.
-    init(from sender: Place, to receiver: Place) throws {
+    /// Begins a delivery session.
+    init(from sender: RegionFixture, to receiver: RegionFixture) throws {
         (self.sender, self.receiver) = (sender, receiver)
         guard case .session(let session, let history) = try receiver.apply(.beginSession(from: sender.region)).regionAnswer else { return }
         self.session = session
         try sender.apply(.changeHistory(of: receiver.region, to: history))
     }
 
-    /// - Returns: Nil if nothing waits.
+    /// - Returns: The next batch, or nil if nothing is pending.
     mutating func next() throws -> Batch? {
         var pending = try sender.store.pendingDeliveries(to: receiver.region, after: position)
         if pending.isEmpty { pending = try sender.store.pendingDeliveries(to: receiver.region, after: 0) }
@@ -120,11 +120,11 @@ struct TestDelivery {
         try sender.apply(.settle(region: receiver.region, zip(batch.pending, results).map { Settlement($0, $1) }))
     }
 
-    /// Delivers until nothing waits.
+    /// Delivers until nothing is pending.
     ///
-    /// - Returns: How many batches it took; nil if there was no end to them.
+    /// - Returns: The number of batches, or nil if the limit of 100 batches is reached.
     @discardableResult
-    static func all(from sender: Place, to receiver: Place) throws -> Int? {
+    static func all(from sender: RegionFixture, to receiver: RegionFixture) throws -> Int? {
         var delivery = try TestDelivery(from: sender, to: receiver)
         for count in 0..<100 {
             guard let batch = try delivery.next() else { return count }

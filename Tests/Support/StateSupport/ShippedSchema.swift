@@ -7,11 +7,11 @@ import LMDB
 @testable import conclave
 
 extension Schema {
-    /// What the executable runs with.
+    /// The schema that the executable uses.
     static let shipped = Conclave.schema
 }
 
-// MARK: Short forms with the shipped schema
+// MARK: Convenience initializers that use the shipped schema
 
 extension StateStore {
     convenience init(environment: Environment, keyring: Keyring, scope: ARNScope) throws {

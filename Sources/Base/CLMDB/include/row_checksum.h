@@ -4,7 +4,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/// A 64-bit checksum of a key and its value. It detects accidents, not forgery. It is stored, and must never change.
+/// Returns a 64-bit checksum of a key and its value. It detects accidental corruption, not tampering. Checksums are
+/// stored, so the algorithm must never change.
 uint64_t row_checksum(const void *key, size_t key_count, const void *value, size_t value_count);
 
 #endif

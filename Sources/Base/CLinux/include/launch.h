@@ -1,40 +1,46 @@
-/// Starting a program as this process's parent would have started it. Swift can neither fork nor handle a signal safely.
+/// Starts a program with the process state that this process inherited from its parent. Written in C, since Swift can
+/// neither fork nor handle signals safely.
 #ifndef CLINUX_LAUNCH_H
 #define CLINUX_LAUNCH_H
 
 #include <stdbool.h>
 #include <sys/types.h>
 
-/// Records the ignored and blocked signals, the umask and the limit of core dumps. Call it first thing, from the main thread.
+/// Records the ignored and blocked signals, the umask and the core dump limit. Call it at startup, before anything
+/// else, from the main thread.
 void linux_remember_start(void);
 
-/// Records which descriptors are open. A program gets these, and none that is opened later.
+/// Records which descriptors are open. A started program inherits these, but none that are opened later.
 void linux_remember_descriptors(void);
 
 /// Whether this process was started with the signal ignored.
 bool linux_was_ignored(int number);
 
-/// Replaces this process with a program, which is searched in PATH and gets all that was recorded. Returns an error number.
+/// Replaces this process with a program, which is looked up in PATH and inherits the recorded state. Returns an errno
+/// value on failure.
 int linux_become(char *const arguments[], char *const environment[]);
 
-/// The same in a child, which the kernel kills when the calling thread ends. Returns an error number, or 0.
+/// Like `linux_become`, but runs the program in a child process, which the kernel kills when the calling thread exits.
+/// Returns an errno value, or 0 on success.
 int linux_launch(char *const arguments[], char *const environment[], pid_t *process);
 
-/// Makes this process the parent of its descendants whose own parents end.
+/// Makes this process a subreaper: orphaned descendants become its children.
 void linux_adopt_orphans(void);
 
 struct linux_signal {
     int number;
-    /// 0 for the kernel, and for a process outside this one's namespace.
+    /// The sender's PID; 0 if the sender is the kernel or is outside this process's PID namespace.
     pid_t sender;
-    /// As a terminal's signals are.
+    /// Whether the kernel generated the signal, as it does for signals from a terminal.
     bool is_from_kernel;
 };
 
-/// Catches every signal but faults, SIGTTIN and SIGTTOU. Returns a pipe that never blocks and gets a `linux_signal` for each, or -1.
+/// Catches all signals except faults, SIGTTIN and SIGTTOU. Returns the read end of a non-blocking pipe that receives a
+/// `linux_signal` for each signal, or -1 on failure.
 int linux_catch_signals(void);
 
-/// Takes a signal's default action, in a thread that does not block it. Returns if the process lives on.
+/// Raises a signal with its default action. The calling thread must not block the signal. Returns only if the process
+/// survives.
 void linux_raise_default(int number);
 
 #endif

@@ -1,4 +1,4 @@
-// Regular expressions by the system's PCRE2, which is linked statically.
+// Regular expression matching with the system's PCRE2, which is linked statically.
 #ifndef CPCRE2_PATTERN_H
 #define CPCRE2_PATTERN_H
 
@@ -12,8 +12,8 @@ typedef enum __attribute__((enum_extensibility(closed))) {
     PatternVerdictTooCostly,
 } PatternVerdict;
 
-// Whether the whole subject matches, or with `is_list` each item between its commas. Both texts are UTF-8.
-// The subject is not copied. Safe from any thread.
+// Tests whether the whole subject matches or, with `is_list`, whether every comma-separated item does. Pattern and
+// subject are UTF-8. The subject is not copied. Thread-safe.
 PatternVerdict pattern_match(const char *pattern, size_t pattern_length, const void *subject, size_t subject_length, bool is_list);
 
 #endif

@@ -2,7 +2,8 @@ import CLMDB
 import Glibc
 import Synchronization
 
-/// LMDB has no checksums of its own: a flipped bit in a key makes a row vanish without an error. These tables notice that.
+/// Checksummed tables. LMDB has no checksums of its own, so a flipped bit in a key would otherwise make a row vanish
+/// without an error.
 extension Environment {
     public struct TableRequest: Sendable {
         let name: String
@@ -13,9 +14,9 @@ extension Environment {
         public init(name: String, isMirrored: Bool) { (self.name, self.isMirrored) = (name, isMirrored) }
     }
 
-    /// Opens tables whose checksums are stored with every commit, for ``FileReader`` to verify. Creates those that are missing.
+    /// Opens tables whose checksums are stored with every commit, for ``FileReader`` to verify. Creates missing tables.
     ///
-    /// Call it with all tables, before other threads use the environment. Afterwards check ``hasChecksums``.
+    /// Call with all tables, before other threads use the environment. Then check ``hasChecksums``.
     public func openChecksummedTables(_ requests: [TableRequest]) throws -> [RawTable] {
         try write { txn in
             let transaction = txn.handle.pointer
@@ -32,14 +33,14 @@ extension Environment {
             let stored = try storage.get(key.span.bytes, in: txn)?.withUnsafeBytes { StoredChecksums(decoding: $0) }
             var isCurrent = (stored?.transactionID ?? 0) + 1 == mdb_txn_id(transaction)
             if try storage.contains(uncheckedKey.span.bytes, in: txn) { isCurrent = false }
-            var (opened, tables): ([(table: ChecksumLedger.Table, checksum: TableChecksum)], [RawTable]) = ([], [])
+            var (opened, tables): ([(table: ChecksumTracker.Table, checksum: TableChecksum)], [RawTable]) = ([], [])
             for request in requests {
                 let table = try open(request.name)
                 let mirror = request.isMirrored ? try open(StoredChecksums.mirror(of: request.name)) : nil
                 for (raw, name) in [(table, request.name), (mirror, StoredChecksums.mirror(of: request.name))] {
                     guard let raw else { continue }
                     if stored?.tables[name] == nil, try !table.isEmpty(in: txn) || !raw.isEmpty(in: txn) { isCurrent = false }
-                    let entry = ChecksumLedger.Table(name: Array(name.utf8), database: raw.database, isMirror: name != request.name)
+                    let entry = ChecksumTracker.Table(name: Array(name.utf8), database: raw.database, isMirror: name != request.name)
                     opened.append((entry, stored?.tables[name] ?? TableChecksum()))
                 }
                 tables.append(RawTable(database: table.database, environmentID: id, ledger: .passUnretained(ledger), mirror: mirror?.database ?? 0))
@@ -50,10 +51,11 @@ extension Environment {
         }
     }
 
-    /// False if a program without checksums wrote the file last. Check its rows in another way, then call ``rebuildChecksums()``.
+    /// False if the file was last written by a program without checksums. In that case, verify the rows another way and
+    /// call ``rebuildChecksums()``.
     public var hasChecksums: Bool { ledger.isCurrent.load(ordering: .relaxed) }
 
-    /// Takes the rows as they are for correct, and computes all checksums and mirrors from them, in one transaction.
+    /// Recomputes all checksums and mirrors in one transaction, assuming that the current rows are correct.
     public func rebuildChecksums() throws {
         ledger.isCurrent.store(false, ordering: .relaxed)
         try write { txn in
@@ -68,7 +70,8 @@ extension Environment {
         }
     }
 
-    /// Marks the rows as coming from a source that may be damaged. If the mark is there at the next opening, ``hasChecksums`` is false.
+    /// Marks the rows as coming from a possibly damaged source. If the mark is set at the next open, ``hasChecksums``
+    /// is false.
     public func setUnchecked(_ isUnchecked: Bool, in txn: inout WriteTransaction) throws(LMDBError) {
         let (table, key) = (RawTable(database: ledger.storage, environmentID: id), StoredChecksums.uncheckedKey)
         if isUnchecked {
@@ -76,25 +79,27 @@ extension Environment {
         } else {
             try table.delete(key.span.bytes, in: &txn)
         }
-        ledger.isChanged = true
+        ledger.isDirty = true
     }
 
-    /// One number for the rows of all tables at the last commit. Environments with the same rows have the same one.
+    /// A single checksum over all tables at the last commit. Environments with the same rows have the same value.
     public var contentChecksum: UInt64 { ledger.committedContent.load(ordering: .relaxed) }
 
-    /// The same with the changes of an open transaction.
+    /// The content checksum including the changes of an open transaction.
     public func contentChecksum(in txn: borrowing WriteTransaction) -> UInt64 { ledger.contentChecksum }
 
-    /// Whether a read or a write has met damage. Only the caller resets it, once the file has passed a verification.
+    /// Whether a read or write has encountered damage. Stays set until the caller resets it after a successful
+    /// verification.
     public var hasSeenDamage: Bool {
         get { ledger.hasSeenDamage.load(ordering: .sequentiallyConsistent) }
         set { ledger.hasSeenDamage.store(newValue, ordering: .sequentiallyConsistent) }
     }
 
-    /// - Parameter handler: Called inside the transaction that meets damage. It must not block.
+    /// - Parameter handler: Called inside the transaction that encounters damage. Must not block.
     public func onDamage(_ handler: (@Sendable () -> Void)?) { ledger.onDamage.withLock { $0 = handler } }
 
-    /// Whether the open file has lost its name, so that it would be gone after a restart. A ``Compaction`` writes it again.
+    /// Whether the open data file has been unlinked, so that it would be lost on restart. A ``Compaction`` recreates
+    /// it.
     public func isFileDeleted() throws -> Bool {
         try read { _ in
             var status = stat()

@@ -3,26 +3,26 @@ import Synchronization
 
 /// Reads and writes of a table with checksums; see ``Environment/openChecksummedTables(_:)``.
 extension RawTable {
-    /// The number of the mirror that reads must agree with. Nil if reads are not checked.
-    var checkedMirror: MDB_dbi? { mirror != 0 && withLedger { $0.isCurrent.load(ordering: .relaxed) } ? mirror : nil }
+    /// The handle of the mirror table that reads must agree with. Nil if reads are not checked.
+    var checkedMirror: MDB_dbi? { mirror != 0 && withTracker { $0.isCurrent.load(ordering: .relaxed) } ? mirror : nil }
 
-    /// Passes a failure through, and reports it if it means damage.
-    func report(_ status: Int32) -> Int32 { ledger == nil ? status : withLedger { $0.report(status) } }
+    /// Reports `status` if it indicates damage, and returns the status to propagate.
+    func reportIfDamage(_ status: Int32) -> Int32 { ledger == nil ? status : withTracker { $0.reportIfDamage(status) } }
 
     /// Looks a key up, and compares the result with the mirror.
     @usableFromInline
     func find(_ key: UnsafeRawBufferPointer, in transaction: OpaquePointer) -> Lookup {
         let found = Self.lookUp(key, in: transaction, database)
-        guard found.status == MDB_SUCCESS || found.status == MDB_NOTFOUND else { return Lookup(status: report(found.status), bytes: found.bytes) }
+        guard found.status == MDB_SUCCESS || found.status == MDB_NOTFOUND else { return Lookup(status: reportIfDamage(found.status), bytes: found.bytes) }
         guard let mirror = checkedMirror else { return found }
         let stored = Self.lookUp(key, in: transaction, mirror)
         if stored.status == found.status, found.status == MDB_NOTFOUND || TableChecksum.matches(stored.bytes, key, found.bytes) { return found }
-        return Lookup(status: report(MDB_CORRUPTED), bytes: found.bytes)
+        return Lookup(status: reportIfDamage(MDB_CORRUPTED), bytes: found.bytes)
     }
 
-    /// Makes room for a value. Fill it, then call ``didChange(_:from:to:in:)``.
+    /// Reserves space for a value. Fill it, then call ``didChange(_:from:to:isAppended:in:)``.
     ///
-    /// - Returns: The room, and the checksum of the row that it replaces.
+    /// - Returns: The reserved space, and the checksum of the row that it replaces.
     func reserve(
         _ key: UnsafeRawBufferPointer, byteCount: Int, isAppended: Bool = false, in txn: inout WriteTransaction
     ) throws(LMDBError) -> (space: UnsafeMutableRawBufferPointer, old: UInt64?) {
@@ -37,7 +37,7 @@ extension RawTable {
                     mdb_cursor_put(cursor, &stored, &value, UInt32(exists ? MDB_RESERVE | MDB_CURRENT : MDB_RESERVE))
                 }
             }
-        guard status == MDB_SUCCESS else { throw txn.fail(report(status), during: isAppended ? "append" : "put") }
+        guard status == MDB_SUCCESS else { throw txn.fail(reportIfDamage(status), during: isAppended ? "append" : "put") }
         return (UnsafeMutableRawBufferPointer(start: value.mv_data, count: byteCount), old)
     }
 
@@ -53,13 +53,13 @@ extension RawTable {
         guard Self.isKey(key) else { throw txn.fail(MDB_BAD_VALSIZE, during: "delete") }
         var old: UInt64?
         let status = withCursor(at: key, in: txn, old: &old) { cursor, exists in exists ? mdb_cursor_del(cursor, 0) : MDB_SUCCESS }
-        guard status == MDB_SUCCESS else { throw txn.fail(report(status), during: "delete") }
+        guard status == MDB_SUCCESS else { throw txn.fail(reportIfDamage(status), during: "delete") }
         if old != nil { try didChange(key, from: old, to: nil, in: &txn) }
         return old != nil
     }
 
     func deleteAllChecksums(in txn: inout WriteTransaction) throws(LMDBError) {
-        withLedger { $0.reset(database, to: TableChecksum()) }
+        withTracker { $0.reset(database, to: TableChecksum()) }
         try mirrorTable?.deleteAll(in: &txn)
     }
 
@@ -67,7 +67,7 @@ extension RawTable {
     func didChange(
         _ key: UnsafeRawBufferPointer, from old: UInt64?, to new: UInt64?, isAppended: Bool = false, in txn: inout WriteTransaction
     ) throws(LMDBError) {
-        withLedger { $0.note(key, in: database, from: old, to: new) }
+        withTracker { $0.recordChange(key, in: database, from: old, to: new) }
         guard let mirrorTable else { return }
         guard let new else { return _ = try mirrorTable.deleteChecksummed(key, in: &txn) }
         try withUnsafeBytes(of: new) { value throws(LMDBError) in try mirrorTable.putChecksummed(key, value, isAppended: isAppended, in: &txn) }
@@ -80,8 +80,8 @@ extension RawTable {
         at key: UnsafeRawBufferPointer, in txn: borrowing WriteTransaction, old: inout UInt64?, _ body: (OpaquePointer, _ exists: Bool) -> Int32
     ) -> Int32 {
         var opened: OpaquePointer?
-        let opening = mdb_cursor_open(pointer(in: txn.handle), database, &opened)
-        guard opening == MDB_SUCCESS, let cursor = opened else { return opening }
+        let openStatus = mdb_cursor_open(pointer(in: txn.handle), database, &opened)
+        guard openStatus == MDB_SUCCESS, let cursor = opened else { return openStatus }
         defer { mdb_cursor_close(cursor) }
         var (sought, value) = (MDB_val(key), MDB_val())
         let status = mdb_cursor_get(cursor, &sought, &value, MDB_SET)
@@ -90,10 +90,10 @@ extension RawTable {
         return body(cursor, status == MDB_SUCCESS)
     }
 
-    /// The ledger belongs to the environment, which outlives every transaction that a table is used in.
+    /// The unretained reference is safe: the environment owns the tracker and outlives every transaction.
     @inline(__always)
-    private func withLedger<Result>(_ body: (ChecksumLedger) -> Result) -> Result {
-        guard let ledger else { preconditionFailure("only a table with checksums has a ledger") }
+    private func withTracker<Result>(_ body: (ChecksumTracker) -> Result) -> Result {
+        guard let ledger else { preconditionFailure("only a table with checksums has a checksum tracker") }
         return ledger._withUnsafeGuaranteedRef(body)
     }
 }

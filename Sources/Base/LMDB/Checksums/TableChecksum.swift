@@ -1,6 +1,7 @@
 import CLMDB
 
-/// The number of a table's rows and the sum of their checksums. A sum does not depend on the order, so each write can update it.
+/// A table's row count and the sum of its row checksums. The sum is order-independent, so each write can update it
+/// incrementally.
 struct TableChecksum: Equatable, Sendable {
     var count: UInt64 = 0
     var sum: UInt64 = 0
@@ -17,22 +18,24 @@ struct TableChecksum: Equatable, Sendable {
         row_checksum(key.baseAddress, key.count, value.baseAddress, value.count)
     }
 
-    /// Whether a value of a mirror is the checksum of that row.
+    /// Whether `stored`, a value from a mirror table, is the checksum of the given row.
     static func matches(_ stored: UnsafeRawBufferPointer, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool {
         stored.count == MemoryLayout<UInt64>.size && stored.loadUnaligned(as: UInt64.self) == ofRow(key, value)
     }
 }
 
-/// The checksums of all tables at one commit. It is a row of the table `checksums`, in the machine's byte order like LMDB's pages:
+/// The checksums of all tables at one commit. Stored as a row of the `checksums` table, in native byte order like
+/// LMDB's pages:
 ///
 ///     transaction id (8) | for each table: length of the name (1), name, count (8), sum (8) | checksum of all that (8)
 struct StoredChecksums: Equatable {
     static let table = "checksums"
     static let key = Array("tables".utf8)
-    /// A second, empty row exists while the rows are of unknown soundness: see ``Environment/setUnchecked(_:in:)``.
+    /// The key of an empty marker row that exists while the rows are unverified; see
+    /// ``Environment/setUnchecked(_:in:)``.
     static let uncheckedKey = Array("unchecked".utf8)
 
-    /// LMDB's id of the commit. If the file has a later one, a program without checksums has written to it.
+    /// LMDB's ID of the commit. If the file has a later one, a program without checksums has written to it.
     var transactionID: UInt64
     var tables: [String: TableChecksum] = [:]
 

@@ -1,6 +1,6 @@
 import Glibc
 
-/// What is wrong with a data file. It names tables and pages, never a key or a value.
+/// Describes damage in a data file. The description names tables and pages, never keys or values.
 public struct FileDamage: Error, Equatable, Sendable, CustomStringConvertible {
     public let description: String
 
@@ -15,7 +15,7 @@ enum FileLayout {
     /// `CURSOR_STACK`: the deepest tree that LMDB can walk.
     static let depthMax = 32
 
-    /// `P_BRANCH` and the like.
+    /// `P_BRANCH` and the other page flags.
     enum PageKind: UInt16 {
         case branch = 1
         case leaf = 2
@@ -23,7 +23,7 @@ enum FileLayout {
         case meta = 8
     }
 
-    /// `F_BIGDATA`: the value lies in overflow pages.
+    /// `F_BIGDATA`: the value is stored in overflow pages.
     static let overflowFlag: UInt16 = 1
     /// `F_SUBDATA`: the value is a ``Tree``.
     static let tableFlag: UInt16 = 2
@@ -90,7 +90,7 @@ enum FileLayout {
 
     /// - Returns: False if the file ends before the buffer is full, or if the disk cannot read the sector.
     static func read(_ descriptor: Int32, into buffer: UnsafeMutableRawBufferPointer, at offset: Int) throws(LMDBError) -> Bool {
-        // One failure may be a passing fault of the path to the disk.
+        // Retry, since an I/O error may be a transient fault in the storage path.
         for attempt in 0..<4 {
             if attempt > 0 { usleep(250_000) }
             let count = pread(descriptor, buffer.baseAddress, buffer.count, offset)

@@ -1,10 +1,11 @@
 import Glibc
 
-/// Reads and verifies one commit of a data file without LMDB, which may crash on a damaged one. Belongs to one thread.
+/// Reads and verifies one commit of a data file without using LMDB, which may crash on a damaged file. Not thread-safe.
 public final class FileReader {
     public enum Verdict: Equatable, Sendable {
         case intact
-        /// The trees are sound, but no checksums describe this commit: a program without checksums wrote it, or they are lost.
+        /// The trees are intact, but no checksums describe this commit: a program without checksums wrote it, or they
+        /// are lost.
         case noChecksums
     }
 
@@ -14,7 +15,7 @@ public final class FileReader {
     private var trees: [String: FileLayout.Tree] = [:]
     private var stored: StoredChecksums?
 
-    /// Whether the list of tables was read whole. Only ``salvaging(_:)`` goes on without that.
+    /// Whether the list of tables was read completely. Only a reader from ``salvaging(_:)`` can have false here.
     public private(set) var hasAllTables = true
     /// Called with the number of bytes after each read, to limit the rate or to cancel by throwing.
     public var didRead: (Int) throws -> Void = { _ in }
@@ -31,12 +32,12 @@ public final class FileReader {
         }
         let (even, odd) = (first.transactionID, second.transactionID)
         guard even == 0 && odd == 0 || even % 2 == 0 && max(even, odd) - min(even, odd) == 1 else { throw FileDamage("its header is inconsistent") }
-        // Pages are read in the order of their trees, which is slow unless they are cached.
+        // Prefetch, since pages are read in tree order, which is slow unless they are cached.
         posix_fadvise(descriptor, 0, 0, POSIX_FADV_WILLNEED)
         try self.init(dup(descriptor), ownsDescriptor: true, meta: odd > even ? second : first, isStrict: true)
     }
 
-    /// Opens the newer of the file's two commits whose list of tables is whole, or else the newer one.
+    /// Opens the newest of the file's two commits that has a complete list of tables, or the newer one if neither has.
     public static func salvaging(_ directory: String) throws -> FileReader {
         guard let descriptor = try open(directory) else { throw FileDamage("it is missing or empty") }
         defer { close(descriptor) }
@@ -48,11 +49,11 @@ public final class FileReader {
         return reader
     }
 
-    /// For a commit that a read transaction holds.
+    /// Opens the commit that a read transaction holds.
     ///
-    /// - Returns: Nil if its meta page has been overwritten.
+    /// - Returns: Nil if the commit's meta page has been overwritten.
     convenience init?(descriptor: Int32, transactionID: UInt64) throws {
-        // Twice, since a read may overlap the write of a later commit.
+        // Read twice, since a read may overlap the write of a later commit.
         let metas = try FileLayout.Meta.both(descriptor)
         guard try metas == FileLayout.Meta.both(descriptor), let first = metas.first, let second = metas.second else { return nil }
         let meta = transactionID % 2 == 0 ? first : second
@@ -94,8 +95,8 @@ public final class FileReader {
         return walk
     }
 
-    /// The tables that have rows, without those that hold checksums.
-    public var filledTables: [String] { trees.filter { !$0.value.isEmpty && !StoredChecksums.isInternal($0.key) }.keys.sorted() }
+    /// The names of the non-empty tables, excluding the internal checksum tables.
+    public var nonEmptyTables: [String] { trees.filter { !$0.value.isEmpty && !StoredChecksums.isInternal($0.key) }.keys.sorted() }
 
     /// Whether the stored checksums were written by this commit.
     public var hasChecksums: Bool { stored?.transactionID == meta.transactionID }
@@ -112,13 +113,15 @@ public final class FileReader {
         for name in trees.keys.sorted() { found[name] = try read(name, with: walk) { _, _ in } }
         try verifyFreePages(with: walk)
         guard let stored else { return .noChecksums }
-        // `mdb_copy -c` changes the transaction id and no row, so checksums that match count whatever their id.
+        // `mdb_copy -c` changes the transaction ID but no rows, so matching checksums are accepted regardless of their
+        // ID.
         guard let differing = stored.tables.filter({ found[$0.key] != $0.value }).keys.min() else { return .intact }
         guard hasChecksums else { return .noChecksums }
         throw Self.mismatch(in: differing)
     }
 
-    /// Visits the rows of a table in order. They are certain only when this returns, having compared them with the table's checksum.
+    /// Visits a table's rows in order. Trust the rows only after this returns, since the table's checksum is compared
+    /// at the end.
     public func forEachRow(of table: String, _ visit: (_ key: RawSpan, _ value: RawSpan) throws -> Void) throws {
         let found = try read(table, with: try makeWalk()) { try visit($0.bytes, $1.bytes) }
         guard !hasChecksums || stored?.tables[table] == found else { throw Self.mismatch(in: table) }
@@ -134,7 +137,7 @@ public final class FileReader {
         return checksum
     }
 
-    /// A wrong number in the free list would make a later commit overwrite a page that is in use.
+    /// A wrong page number in the free list would make a later commit overwrite a page that is in use.
     private func verifyFreePages(with walk: TreeWalk) throws {
         let damage = FileDamage("its list of free pages is damaged")
         var unwrittenCount: UInt64 = 0
@@ -146,7 +149,8 @@ public final class FileReader {
                 if page >= walk.filePageCount { unwrittenCount += 1 }
             }
         }
-        // Some versions of LMDB leak a few pages. Those do no harm, but a far higher number makes the file too large to map.
+        // Some LMDB versions leak a few pages. That is harmless, but a far higher `lastPage` makes the file too large
+        // to map.
         guard meta.lastPage < walk.filePageCount + unwrittenCount + 1_024 else { throw FileDamage("it is shorter than its header says") }
     }
 
@@ -160,9 +164,9 @@ public final class FileReader {
 
     // MARK: Salvaging
 
-    /// Visits the rows of a table that can be read, damaged or not.
+    /// Visits every readable row of a table, including damaged rows.
     ///
-    /// - Parameter skip: Called, in order, at each place where rows may be missing.
+    /// - Parameter skip: Called, in order, at each position where rows may be missing.
     /// - Returns: Whether the rows match the table's checksum; nil if the file has none.
     public func salvageRows(of table: String, skip: () -> Void, _ visit: (_ key: RawSpan, _ value: RawSpan) throws -> Void) throws -> Bool? {
         var checksum = TableChecksum()
@@ -177,7 +181,8 @@ public final class FileReader {
         return hasChecksums ? stored?.tables[table] ?? TableChecksum() == checksum : nil
     }
 
-    /// The key and the checksum of each row that a table should have. Nil if the table has no mirror, or a damaged one.
+    /// Returns the key and checksum of each row that a table should have. Nil if the table's mirror is missing or
+    /// damaged.
     public func mirror(of table: String) throws -> [[UInt8]: UInt64]? {
         let name = StoredChecksums.mirror(of: table)
         guard stored?.tables[name] != nil else { return nil }
@@ -188,6 +193,6 @@ public final class FileReader {
         return isIntact == true ? rows : nil
     }
 
-    /// What ``mirror(of:)`` has for an intact row.
+    /// The checksum that ``mirror(of:)`` returns for an intact row.
     public static func checksum(key: RawSpan, value: RawSpan) -> UInt64 { TableChecksum.ofRow(key.unsafeBytes, value.unsafeBytes) }
 }

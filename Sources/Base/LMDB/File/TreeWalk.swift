@@ -1,8 +1,10 @@
 import Glibc
 
-/// Walks the B-trees of one commit with `pread`, and checks every offset and page number before it uses one. So no damage can crash it.
+/// Walks the B-trees of one commit using `pread`. Every offset and page number is validated before use, so damage
+/// cannot crash it.
 ///
-/// Each page may be reached once, over all trees that one walk visits. It holds one page for each level, and one bit for each page of the file.
+/// Each page may be reached only once across all trees that one instance walks. Memory use is one page per tree level,
+/// plus one bit per page of the file.
 final class TreeWalk {
     typealias Bytes = UnsafeRawBufferPointer
     typealias Visit = (_ key: Bytes, _ value: Bytes) throws -> Void
@@ -10,7 +12,7 @@ final class TreeWalk {
     enum Kind {
         case table
         case catalog
-        /// Its keys are numbers.
+        /// The free list, whose keys are integers.
         case freePages
     }
 
@@ -19,7 +21,7 @@ final class TreeWalk {
         let flags: UInt16
         /// The length of the value in a leaf; the child's page number in a branch.
         let number: UInt64
-        /// What follows the key in a leaf: the value, or the number of its first overflow page.
+        /// In a leaf, the bytes after the key: the value, or the number of its first overflow page.
         let content: Bytes
     }
 
@@ -28,7 +30,8 @@ final class TreeWalk {
 
     private let descriptor: Int32
     private let meta: FileLayout.Meta
-    /// The file may end before `meta.lastPage`: LMDB does not write pages that it frees in the transaction that made them.
+    /// The file may end before `meta.lastPage`, since LMDB does not write pages that it frees in the transaction that
+    /// allocated them.
     let filePageCount: UInt64
     private var visited: [UInt64]
     private let pages: UnsafeMutableRawBufferPointer
@@ -48,10 +51,11 @@ final class TreeWalk {
 
     /// Visits the rows of a tree in order.
     ///
-    /// - Parameter skip: Called where rows cannot be read. The walk goes on behind them unless it throws.
+    /// - Parameter skip: Called where rows cannot be read. The walk continues after them unless it throws.
     func walk(_ tree: FileLayout.Tree, _ kind: Kind, skip: (String) throws -> Void, _ visit: Visit) throws {
         (self.kind, rowCount) = (kind, 0)
-        // The bits that choose the order of keys. The free list has `MDB_INTEGERKEY`, and the environment's flags beside it.
+        // Check the flags that select the key order. The free list has `MDB_INTEGERKEY`, stored together with the
+        // environment's flags.
         if (kind == .freePages ? tree.flags & 0x7E ^ 0x08 : tree.flags) != 0 { try skip("its flags are wrong") }
         if !tree.isEmpty {
             guard (1...FileLayout.depthMax).contains(tree.depth) else { return try skip("its depth is wrong") }
@@ -60,7 +64,7 @@ final class TreeWalk {
         if rowCount != tree.rowCount || tree.isEmpty && tree.depth != 0 { try skip("it has \(rowCount) of \(tree.rowCount) rows") }
     }
 
-    /// - Returns: False if the page does not exist or was claimed before.
+    /// - Returns: False if the page does not exist or was already claimed.
     func claim(_ page: UInt64, isFree: Bool = false) -> Bool {
         guard page >= 2, page <= meta.lastPage else { return false }
         guard page < filePageCount else { return isFree }
@@ -91,7 +95,7 @@ final class TreeWalk {
                 continue
             }
             usedByteCount += (FileLayout.nodeHeaderByteCount + node.key.count + node.content.count + 1) & ~1
-            // LMDB never looks at the first key of a branch.
+            // LMDB ignores the first key of a branch page.
             if level == 1 || index > 0 {
                 let isAbove = previous.map { precedes($0, node.key) } ?? lower.map { !precedes(node.key, $0) } ?? true
                 let isBelow = index < count - 1 || upper.map { precedes(node.key, $0) } ?? true
@@ -105,7 +109,7 @@ final class TreeWalk {
                 try walk(page: node.number, level: level - 1, from: index == 0 ? lower : node.key, below: next, skip, visit)
             }
         }
-        // LMDB keeps the nodes of a page packed, and moves them by these numbers when it writes.
+        // LMDB keeps a page's nodes contiguous, and relies on these sizes when it moves them during a write.
         if usedByteCount != page.count - nodesStart { try skip("the rows of page \(number) do not fill it") }
     }
 
@@ -130,7 +134,7 @@ final class TreeWalk {
         }
         guard node.flags == FileLayout.overflowFlag, kind != .catalog else { return false }
         let (first, end) = (node.content.loadUnaligned(as: UInt64.self), FileLayout.pageHeaderByteCount + Int(node.number))
-        // The header comes first, so that a wrong length allocates nothing.
+        // Read the header first, so that a corrupt length cannot cause an allocation.
         let header = UnsafeMutableRawBufferPointer(rebasing: pages[..<FileLayout.pageHeaderByteCount])
         guard first < filePageCount, try read(page: first, as: .overflow, into: header) else { return false }
         let pageCount = UInt64(header.loadUnaligned(fromByteOffset: 12, as: UInt32.self))

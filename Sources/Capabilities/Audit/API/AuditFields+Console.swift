@@ -7,10 +7,11 @@ extension AuditFields {
         "GetStatus",
     ]
 
-    /// Whether this is the record of a call that the console makes only to draw a page.
+    /// Whether this record is for a call that the console makes only to render a page.
     ///
-    /// The API allows no calls across origins, so a browser with temporary credentials is the console. But any caller can claim to be a browser.
-    /// So the rest of the rule admits only calls that succeeded, changed nothing and returned no value. Lambda's lists have functions' variables.
+    /// The API allows no cross-origin calls, so a browser with temporary credentials is the console. Any caller can
+    /// claim to be a browser, though, so the rule also requires that the call succeeded, changed nothing and returned
+    /// no secret value. Lambda is excluded because its lists include functions' environment variables.
     var isConsoleLookup: Bool {
         guard self[.userAgent]?.hasPrefix("Mozilla/") == true, has(.sessionStart), let service = self[.service], let action = self[.action],
             self[.kind] == AuditKind.read.rawValue, all(.outcome) == [AuditOutcome.ok.rawValue], !has(.versionRead), service != "lambda"

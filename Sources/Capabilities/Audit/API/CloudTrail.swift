@@ -1,14 +1,14 @@
 internal import API
 
 extension Service {
-    /// Of CloudTrail, the history of events.
+    /// CloudTrail, of which only the event history is implemented.
     static let cloudTrail = Service(
         name: "cloudtrail", format: .json(targetPrefix: "com.amazonaws.cloudtrail.v20131101.CloudTrail_20131101."), operations: [LookupEvents.self],
-        writes: .behindBarrier, recorded: RecordedParameters("AttributeKey AttributeValue EndTime LookupAttributes MaxResults StartTime"),
-        secretMembers: [], components: [], otherTargetPrefix: "CloudTrail_20131101.")
+        writes: .afterBarrier, recorded: RecordedParameters("AttributeKey AttributeValue EndTime LookupAttributes MaxResults StartTime"),
+        secretMembers: [], components: [], alternateTargetPrefix: "CloudTrail_20131101.")
 }
 
-/// The errors that CloudTrail alone has.
+/// Error codes specific to CloudTrail.
 enum CloudTrailCode: String {
     case invalidAttributes = "InvalidLookupAttributesException"
     case invalidTimeRange = "InvalidTimeRangeException"

@@ -3,7 +3,7 @@ internal import AuditTrail
 internal import JSON
 
 extension CloudTrailEvent {
-    /// What AWS would send to EventBridge for it, as JSON (lambda-cloudtrail-ssm-api.md section 9).
+    /// The events that AWS would send to EventBridge for this record, as JSON (lambda-cloudtrail-ssm-api.md section 9).
     package var bridgeEvents: [String] {
         if fields[.service] == "ssm", kind != .read { return parameterEvents }
         guard fields.has(.secret), kind != .read, let secret = resources.first else { return [] }
@@ -20,7 +20,7 @@ extension CloudTrailEvent {
         }
     }
 
-    /// - Parameter number: Tells the events of one record apart.
+    /// - Parameter number: Gives each event of the same record a distinct ID.
     func bridgeEvent(
         _ type: String, _ number: Int, from source: String, in account: String, about arns: [String], detail: (inout JSONWriter) -> Void
     ) -> String {

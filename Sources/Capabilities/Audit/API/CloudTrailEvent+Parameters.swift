@@ -2,14 +2,14 @@ internal import AuditRecords
 internal import JSON
 
 extension CloudTrailEvent {
-    /// What AWS would send to EventBridge for a change of parameters, or for the action of a policy.
+    /// The events that AWS would send to EventBridge for a parameter change or a parameter policy action.
     var parameterEvents: [String] {
         let parameters = resources.filter { $0.type == "AWS::SSM::Parameter" }
         guard fields[.errorCode] == nil, let first = parameters.first else { return [] }
-        func all(_ name: String) -> [String] { fields.all(.detail).filter { $0.hasPrefix(name + "=") }.map { String($0.dropFirst(name.count + 1)) } }
-        /// The rest of the detail that begins with a word.
+        func detailValues(_ name: String) -> [String] { fields.all(.detail).filter { $0.hasPrefix(name + "=") }.map { String($0.dropFirst(name.count + 1)) } }
+        /// Finds the detail value that starts with `word`, and returns the text after that word.
         func detail(_ name: String, of word: String) -> String? {
-            all(name).first { $0.hasPrefix(word + " ") }.map { String($0.dropFirst(word.count + 1)) }
+            detailValues(name).first { $0.hasPrefix(word + " ") }.map { String($0.dropFirst(word.count + 1)) }
         }
         func change(_ number: Int, _ arn: String, _ operation: String, type: String?, more: (inout JSONWriter) -> Void = { _ in }) -> String {
             bridgeEvent("Parameter Store Change", number, from: "aws.ssm", in: first.account, about: [arn]) { json in
@@ -19,17 +19,17 @@ extension CloudTrailEvent {
                 more(&json)
             }
         }
-        let type = all("type").first
+        let type = detailValues("type").first
         if kind == .act {
             let action = bridgeEvent("Parameter Store Policy Action", 0, from: "aws.ssm", in: first.account, about: [first.arn]) { json in
                 json.member("parameter-name", Self.name(ofParameter: first.arn))
                 json.member("parameter-type", ifAny: type)
-                json.member("policy-type", ifAny: all("policyType").first)
-                json.member("policy-content", ifAny: all("policy").first)
+                json.member("policy-type", ifAny: detailValues("policyType").first)
+                json.member("policy-content", ifAny: detailValues("policy").first)
             }
-            return all("policyType") == ["Expiration"] ? [action, change(1, first.arn, "Delete", type: type)] : [action]
+            return detailValues("policyType") == ["Expiration"] ? [action, change(1, first.arn, "Delete", type: type)] : [action]
         }
-        if let operation = all("operation").first { return [change(0, first.arn, operation, type: type)] }
+        if let operation = detailValues("operation").first { return [change(0, first.arn, operation, type: type)] }
         let labelled = fields.all(.label).enumerated().map { number, label in
             change(number, first.arn, "LabelParameterVersion", type: type) { json in
                 json.member("label", label)
@@ -43,7 +43,7 @@ extension CloudTrailEvent {
         return labelled + deleted
     }
 
-    /// A name of one level has no slash.
+    /// Extracts a parameter's name from its ARN. A top-level name has no leading slash.
     private static func name(ofParameter arn: String) -> String {
         let path = arn.drop { $0 != "/" }
         return String(path.dropFirst().contains("/") ? path : path.dropFirst())

@@ -3,13 +3,13 @@ package import AuditTrail
 internal import Encodings
 internal import JSON
 
-/// A record in CloudTrail's form (audit.md section 1).
+/// An audit record in CloudTrail's format (audit.md section 1).
 package struct CloudTrailEvent: Sendable {
     static let domain = ".amazonaws.com"
 
     package let entry: AuditEntry
     let region: String
-    /// The account that looks it up; nil for operators, who see all.
+    /// The account that is looking up the event; nil for operators, who see everything.
     var viewer: String?
 
     package init(_ entry: AuditEntry, region: String) { (self.entry, self.region) = (entry, region) }
@@ -21,13 +21,14 @@ package struct CloudTrailEvent: Sendable {
 
     var kind: AuditKind? { fields[.kind].flatMap(AuditKind.init) }
     var source: String { fields[.service].map { $0 == "conclave" ? $0 : $0 + Self.domain } ?? "" }
-    /// Whether somebody of another account has called. The viewer learns no names of that account then.
-    var isForeign: Bool { viewer != nil && viewer != fields[.account] }
+    /// Whether the caller belongs to an account other than the viewer's. If so, that account's names are hidden from
+    /// the viewer.
+    var isCrossAccount: Bool { viewer != nil && viewer != fields[.account] }
 
     var resources: [(arn: String, account: String, type: String)] {
         fields.all(.resource).compactMap { arn in
             let parts = arn.split(separator: ":", omittingEmptySubsequences: false)
-            guard parts.count > 5, !isForeign || String(parts[4]) == viewer else { return nil }
+            guard parts.count > 5, !isCrossAccount || String(parts[4]) == viewer else { return nil }
             return (arn, String(parts[4]), Self.types[String(parts[5].prefix { $0 != "/" })] ?? "AWS::Unknown")
         }
     }
@@ -38,29 +39,29 @@ package struct CloudTrailEvent: Sendable {
         "oidc-provider": "AWS::IAM::OIDCProvider", "key": "AWS::KMS::Key", "alias": "AWS::KMS::Alias",
     ]
 
-    /// By name. The values of one name are joined.
+    /// The record's details, sorted by name. Multiple values of one name are joined.
     package var details: [(name: String, value: String)] {
         Dictionary(grouping: fields.all(.detail)) { String($0.unicodeScalars.prefix { $0 != "=" }) }
             .map { name, texts in (name, texts.map { String($0.unicodeScalars.dropFirst(name.count + 1)) }.joined(separator: ", ")) }.sorted(by: <)
     }
 
     func write(to json: inout JSONWriter) {
-        let isAct = kind == .act
+        let isSystemEvent = kind == .act
         json.member("eventVersion", "1.11")
         json.object("userIdentity") { writeIdentity(to: &$0) }
         json.member("eventTime", time)
         json.member("eventSource", source)
         json.member("eventName", name)
         json.member("awsRegion", region)
-        json.member("sourceIPAddress", ifAny: isAct ? source : fields[.address])
-        json.member("userAgent", ifAny: isAct ? source : fields[.userAgent])
+        json.member("sourceIPAddress", ifAny: isSystemEvent ? source : fields[.address])
+        json.member("userAgent", ifAny: isSystemEvent ? source : fields[.userAgent])
         json.member("errorCode", ifAny: fields[.errorCode])
-        json.member("errorMessage", ifAny: isForeign ? nil : fields[.errorMessage])
+        json.member("errorMessage", ifAny: isCrossAccount ? nil : fields[.errorMessage])
         json.name("requestParameters")
-        if !isForeign, let parameters = fields[.parameters] { json.value(json: parameters) } else { json.null() }
+        if !isCrossAccount, let parameters = fields[.parameters] { json.value(json: parameters) } else { json.null() }
         json.name("responseElements")
         writeResponse(to: &json)
-        json.object("additionalEventData") { writeAdditions(to: &$0) }
+        json.object("additionalEventData") { writeAdditionalEventData(to: &$0) }
         json.member("requestID", entry.record.request.description)
         json.member("eventID", entry.head.link.description)
         json.member("readOnly", kind == .read)
@@ -71,7 +72,7 @@ package struct CloudTrailEvent: Sendable {
                 $0.member("ARN", resource.arn)
             }
         }
-        json.member("eventType", isAct ? "AwsServiceEvent" : "AwsApiCall")
+        json.member("eventType", isSystemEvent ? "AwsServiceEvent" : "AwsApiCall")
         json.member("managementEvent", true)
         json.member("recipientAccountId", ifAny: viewer ?? fields[.account])
         json.member("eventCategory", "Management")
@@ -86,11 +87,11 @@ package struct CloudTrailEvent: Sendable {
     }
 
     private func writeIdentity(to json: inout JSONWriter) {
-        let type = isForeign ? "AWSAccount" : fields[.callerType] ?? "AWSService"
+        let type = isCrossAccount ? "AWSAccount" : fields[.callerType] ?? "AWSService"
         json.member("type", type)
         json.member("principalId", ifAny: fields[.callerID])
         json.member("accountId", ifAny: fields[.account])
-        if isForeign { return }
+        if isCrossAccount { return }
         if kind == .act { json.member("invokedBy", source) }
         json.member("arn", ifAny: fields[.caller])
         json.member("accessKeyId", ifAny: fields[.accessKey])
@@ -117,7 +118,8 @@ package struct CloudTrailEvent: Sendable {
         if case let keys = fields.all(.issuedKey), !keys.isEmpty {
             let holders = fields.all(.issuedTo)
             return json.object {
-                // Only a runner gets several. Else there were several tries, and the last one counts.
+                // Only a runner receives several keys. Otherwise, several keys mean that the call was retried, and the
+                // last key is the valid one.
                 let issued = name == "ReceiveInvocations" ? keys[...] : keys.suffix(1)
                 $0.member(holders.isEmpty ? "accessKey" : "credentials", ["accessKeyId": issued.joined(separator: ", ")])
                 if !holders.isEmpty { $0.member(name.hasPrefix("Get") ? "user" : "assumedRoleUser", ["arn": holders.joined(separator: ", ")]) }
@@ -134,7 +136,7 @@ package struct CloudTrailEvent: Sendable {
         }
     }
 
-    /// The id of such a caller is `provider:audience:subject`.
+    /// A web identity's caller ID has the form `provider:audience:subject`.
     private func writeWebIdentity(to json: inout JSONWriter) {
         guard let provider = fields[.provider], let subject = fields[.callerName], let id = fields[.callerID] else { return }
         json.member("subjectFromWebIdentityToken", subject)
@@ -142,9 +144,9 @@ package struct CloudTrailEvent: Sendable {
         json.member("audience", String(decoding: id.utf8.dropFirst(provider.utf8.count + 1).dropLast(subject.utf8.count + 1), as: UTF8.self))
     }
 
-    private func writeAdditions(to json: inout JSONWriter) {
+    private func writeAdditionalEventData(to json: inout JSONWriter) {
         if fields.has(.denied) { json.array("denied", resources.map(\.arn).filter(fields.all(.denied).contains)) { $0.string($1) } }
-        if isForeign { return }
+        if isCrossAccount { return }
         for (name, value) in details {
             json.name(name)
             json.string(value)
@@ -154,10 +156,10 @@ package struct CloudTrailEvent: Sendable {
         if fields.has(.key) { json.array("keysUsed", fields.all(.key)) { $0.string($1) } }
     }
 
-    /// `2026-01-31T23:59:59Z`.
+    /// Formats a time like `2026-01-31T23:59:59Z`.
     private static func text(ofSecond second: Int64) -> String {
-        func two(_ number: Int) -> String { number < 10 ? "0\(number)" : "\(number)" }
+        func twoDigits(_ number: Int) -> String { number < 10 ? "0\(number)" : "\(number)" }
         let (date, rest) = (CivilDate(daysSince1970: second / 86_400), Int(second % 86_400))
-        return "\(date.year)-\(two(date.month))-\(two(date.day))T\(two(rest / 3_600)):\(two(rest / 60 % 60)):\(two(rest % 60))Z"
+        return "\(date.year)-\(twoDigits(date.month))-\(twoDigits(date.day))T\(twoDigits(rest / 3_600)):\(twoDigits(rest / 60 % 60)):\(twoDigits(rest % 60))Z"
     }
 }

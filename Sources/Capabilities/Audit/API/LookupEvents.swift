@@ -6,14 +6,15 @@ internal import JSON
 internal import NIOCore
 internal import State
 
-/// The records of the caller's account on all nodes, newest first (audit.md section 3; lambda-cloudtrail-ssm-api.md section 6).
+/// Returns the audit records of the caller's account from all nodes, newest first (audit.md section 3;
+/// lambda-cloudtrail-ssm-api.md section 6).
 enum LookupEvents: Operation {
     static let name = "LookupEvents"
     static let cost = CostClass.scan
 
     private static let eventsMax = 50
-    /// Then a page leaves with what it has.
-    private static let patience = Duration.seconds(5)
+    /// After this time, a page is returned with the events found so far.
+    private static let pageTimeout = Duration.seconds(5)
 
     struct Attribute: InputStructure {
         let key: String
@@ -26,7 +27,7 @@ enum LookupEvents: Operation {
     }
 
     struct Input: InputStructure {
-        /// AWS looks at the first one alone.
+        /// Like AWS, uses only the first lookup attribute.
         let attribute: Attribute?
         let start: Int64?
         let end: Int64?
@@ -36,8 +37,8 @@ enum LookupEvents: Operation {
 
         init(reading members: inout Members) {
             attribute = members.optional("LookupAttributes", StructureListShape(Attribute.self))?.first
-            start = members.optional("StartTime", SecondShape())
-            end = members.optional("EndTime", SecondShape())
+            start = members.optional("StartTime", EpochSecondsShape())
+            end = members.optional("EndTime", EpochSecondsShape())
             category = members.optional("EventCategory", StringShape())
             maxResults = members.optional("MaxResults", IntegerShape(range: Int64(Int32.min)...Int64(Int32.max)))
             nextToken = members.optional("NextToken", Shapes.nextToken)
@@ -47,12 +48,12 @@ enum LookupEvents: Operation {
     struct Output: OutputStructure {
         var events: [CloudTrailEvent] = []
         var nextToken: String?
-        var silentNodes: [UInt64] = []
+        var missingNodes: [UInt64] = []
 
         func write(to json: inout JSONWriter) {
-            json.array("Events", events) { json, event in json.object { event.writeListed(to: &$0) } }
+            json.array("Events", events) { json, event in json.object { event.writeLookupResult(to: &$0) } }
             json.member("NextToken", ifAny: nextToken)
-            if !silentNodes.isEmpty { json.array("MissingNodes", silentNodes) { $0.integer(Int64($1)) } }
+            if !missingNodes.isEmpty { json.array("MissingNodes", missingNodes) { $0.integer(Int64($1)) } }
         }
     }
 
@@ -72,13 +73,13 @@ enum LookupEvents: Operation {
         let output = call.eventLoop.makeFutureWithTask {
             var search = try ClusterSearch(query, in: recorder.cluster, from: positions, pageSize: eventsMax + 1)
             var output = Output()
-            let deadline = ContinuousClock.now + patience
+            let deadline = ContinuousClock.now + pageTimeout
             while output.events.count < limit, let entry = await search.next(before: deadline) {
                 var event = CloudTrailEvent(entry, region: call.services.scope.region)
                 event.viewer = call.account.description
-                if input.attribute.map(event.shows) ?? true { output.events.append(event) }
+                if input.attribute.map(event.matches) ?? true { output.events.append(event) }
             }
-            output.silentNodes = search.damaged.union(search.failures.keys).sorted()
+            output.missingNodes = search.damagedNodes.union(search.failures.keys).sorted()
             if !search.isAtEnd { output.nextToken = token(for: search.positions, scope, call) }
             return output
         }
@@ -91,7 +92,7 @@ enum LookupEvents: Operation {
         query.require(call.account.description, in: .account)
         if let start = input.start { query.since = start * 1_000 }
         if let end = input.end { query.until = end * 1_000 + 999 }
-        // So AWS has it.
+        // The message is AWS's, although it reads the wrong way round.
         guard query.since <= query.until else { throw APIError(.cloudTrail(.invalidTimeRange), "The start time precedes the end time.") }
         guard let key = input.attribute?.key, let value = input.attribute?.value else { return query }
         switch key {
@@ -100,12 +101,12 @@ enum LookupEvents: Operation {
         case "EventSource": query.require(String(value.prefix { $0 != "." }), in: .service)
         case "Username": query.require(value, in: .callerName)
         case "AccessKeyId": query.require(value, in: .accessKey)
-        // A secret and a parameter can both have such a name.
+        // A name of this form can belong to either a secret or a parameter.
         case "ResourceName" where !value.contains(":") && (value.hasPrefix("/") || !value.contains("/")):
             let (scope, name) = (call.services.scope, value.trimmingPrefix("/"))
             query.require(value, "arn:\(scope.partition):ssm:\(scope.region):\(call.account.description):parameter/\(name)", in: .secret, .resource)
         case "ResourceName": query.require(resource: value)
-        // Not AWS's: the calls that wrote a version of a secret.
+        // A Conclave extension: finds the calls that wrote a given version of a secret.
         case "VersionId": query.require(value, in: .versionWritten)
         case "ResourceType": query.field = .resource
         case "ReadOnly" where value == "true": query.require(AuditKind.read.rawValue, in: .kind)
@@ -141,7 +142,8 @@ enum LookupEvents: Operation {
 }
 
 extension AuditQuery {
-    /// - Parameter text: The name of a secret, or any ARN. That of a secret, whole or without its suffix, stands for its name and account.
+    /// - Parameter text: A secret's name, or any ARN. A secret's ARN, with or without its random suffix, matches by
+    ///   name and account.
     package mutating func require(resource text: String) {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
         guard parts.count == 7, parts[5] == "secret" else { return require(text, in: parts.count > 1 ? .resource : .secret) }
@@ -152,25 +154,26 @@ extension AuditQuery {
 }
 
 extension CloudTrailEvent {
-    /// What a query cannot tell. Nobody finds an event by something that it hides from them.
-    fileprivate func shows(_ attribute: LookupEvents.Attribute) -> Bool {
+    /// Applies the filters that an `AuditQuery` cannot express. An event never matches on a field that is hidden from
+    /// the viewer.
+    fileprivate func matches(_ attribute: LookupEvents.Attribute) -> Bool {
         switch attribute.key {
         case "EventSource": source == attribute.value
-        case "Username", "AccessKeyId": !isForeign
+        case "Username", "AccessKeyId": !isCrossAccount
         case "ResourceType": resources.contains { $0.type == attribute.value }
-        case "ResourceName": !isForeign || resources.contains { $0.arn.contains(attribute.value) || attribute.value.hasPrefix($0.arn) }
+        case "ResourceName": !isCrossAccount || resources.contains { $0.arn.contains(attribute.value) || attribute.value.hasPrefix($0.arn) }
         default: true
         }
     }
 
-    fileprivate func writeListed(to json: inout JSONWriter) {
+    fileprivate func writeLookupResult(to json: inout JSONWriter) {
         json.member("EventId", entry.head.link.description)
         json.member("EventName", name)
         json.member("ReadOnly", "\(kind == .read)")
-        json.member("AccessKeyId", ifAny: isForeign ? nil : fields[.accessKey])
+        json.member("AccessKeyId", ifAny: isCrossAccount ? nil : fields[.accessKey])
         json.member("EventTime", entry.record.time / 1_000)
         json.member("EventSource", source)
-        json.member("Username", ifAny: isForeign ? nil : fields[.callerName])
+        json.member("Username", ifAny: isCrossAccount ? nil : fields[.callerName])
         json.array("Resources", resources) { json, resource in
             json.object {
                 $0.member("ResourceType", resource.type)
@@ -178,13 +181,13 @@ extension CloudTrailEvent {
             }
         }
         json.member("CloudTrailEvent", self.json)
-        // Not AWS's.
+        // A Conclave extension.
         if visibleFields.isConsoleLookup { json.member("ConsoleLookup", true) }
     }
 }
 
-/// A time, in whole seconds since 1970.
-private struct SecondShape: Shape {
+/// A timestamp, in whole seconds since 1970.
+private struct EpochSecondsShape: Shape {
     var placeholder: Int64 { 0 }
 
     func read(_ value: JSONValue, at path: MemberPath, _ problems: inout Problems) -> Int64? {

@@ -7,79 +7,82 @@ internal import Processes
 internal import Raft
 internal import State
 
-/// What a node and the replicated state exchange once a second: the state gives the records that the node owes, and takes the head of its trail.
+/// Synchronizes a node's audit trail with the replicated state once a second: writes the node's pending records from
+/// the state to the trail, then anchors the trail's head in the state.
 struct Anchoring: Sendable {
     private let trail: Trail
     private let member: ClusterMember
     private let store: StateStore
     /// The last anchor that this process is known to have set.
     private(set) var anchored = ChainHead.empty
-    /// Debts that are in the trail, and still in the state.
-    private var paid: Set<AuditDebt.Key> = []
+    /// Pending records that are already in the trail, but not yet cleared from the state.
+    private var clearable: Set<PendingAuditRecords.Key> = []
 
     init(_ trail: Trail, _ member: ClusterMember, _ store: StateStore) { (self.trail, self.member, self.store) = (trail, member, store) }
 
-    /// - Returns: The records that were found lost, and whether more debts wait.
+    /// - Returns: The range of records found to be lost, and whether more pending records are waiting.
     mutating func step() async throws -> (loss: ClosedRange<UInt64>?, hasMore: Bool) {
         let own = member.node.id
         let receipts = trail.receipts.take()
-        if member.node.board.featureLevel >= .v0_8 { paid.formUnion(receipts.map { AuditDebt.Key(node: own, request: $0) }) }
-        // The leader writes what nodes owe that are gone for ever.
-        let gone = member.node.board.facts.role == .leader ? try store.nodes().filter { $0.state != .active }.map(\.id) : []
-        for node in [own] + gone where !trail.isFailing { try await pay(for: node) }
-        var certain = try await trail.receipts.takeTurn()
-        defer { trail.receipts.endTurn(at: certain) }
-        if let certain { anchored = certain }
-        // If this node's state is behind, the command is refused.
-        let former = try certain ?? store.auditAnchor(of: own).head
-        let loss = former == anchored ? nil : try await blocking { [trail] in try trail.loss(against: former) }
-        let (head, keys) = (trail.head, Array(paid.prefix(AnchorTrail.paidMax)))
+        if member.node.board.featureLevel >= .v0_8 { clearable.formUnion(receipts.map { PendingAuditRecords.Key(node: own, request: $0) }) }
+        // The leader also writes the pending records of permanently removed nodes.
+        let removedNodes = member.node.board.facts.role == .leader ? try store.nodes().filter { $0.state != .active }.map(\.id) : []
+        for node in [own] + removedNodes where !trail.isFailing { try await writePendingRecords(for: node) }
+        var confirmedHead = try await trail.receipts.beginAnchor()
+        defer { trail.receipts.endAnchor(at: confirmedHead) }
+        if let confirmedHead { anchored = confirmedHead }
+        // If this node's copy of the state is stale, the command is rejected.
+        let former = try confirmedHead ?? store.auditAnchor(of: own).head
+        let loss = former == anchored ? nil : try await runBlocking { [trail] in try trail.loss(against: former) }
+        let (head, keys) = (trail.head, Array(clearable.prefix(AnchorTrail.clearedMax)))
         guard head != anchored || !keys.isEmpty else { return (nil, false) }
-        certain = nil
-        guard try await member.change(.anchorTrail(AnchorTrail(of: own, from: former, to: head, loss: loss, paid: keys))) == .done
+        confirmedHead = nil
+        guard try await member.change(.anchorTrail(AnchorTrail(of: own, from: former, to: head, loss: loss, cleared: keys))) == .done
         else { return (nil, false) }
-        (anchored, certain) = (head, head)
-        paid.subtract(keys)
-        return (loss, keys.count > AnchorTrail.paidMax / 2)
+        (anchored, confirmedHead) = (head, head)
+        clearable.subtract(keys)
+        return (loss, keys.count > AnchorTrail.clearedMax / 2)
     }
 
-    private mutating func pay(for node: NodeID) async throws {
-        let (keys, records) = try await blocking { [self] in try due(from: node) }
+    private mutating func writePendingRecords(for node: NodeID) async throws {
+        let (keys, records) = try await runBlocking { [self] in try recordsToWrite(from: node) }
         let eventLoop = MultiThreadedEventLoopGroup.singleton.any()
         for written in records.map({ trail.append($0, on: eventLoop) }) {
             guard try await written.get() else { return }
         }
-        paid.formUnion(keys)
+        clearable.formUnion(keys)
     }
 
-    /// The debts that are paid once these records are written. Most are of calls that have written their own.
-    private func due(from node: NodeID) throws -> ([AuditDebt.Key], [AuditRecord]) {
+    /// Returns the records to write, and the keys of the pending entries that can be cleared afterwards. Most entries
+    /// belong to calls that have already written their own record.
+    private func recordsToWrite(from node: NodeID) throws -> ([PendingAuditRecords.Key], [AuditRecord]) {
         let isOwn = node == member.node.id
-        let debts = try store.auditDebts(of: node, limit: AnchorTrail.paidMax)
-            .filter { !paid.contains($0.key) && !($0.key.isOfCall && progress(of: $0, isOwn: isOwn) == .young) }
-        guard let start = debts.map(\.recordCount).min() else { return ([], []) }
-        let requests = debts.compactMap(\.call?.request) + debts.flatMap(\.acts).map(\.request)
-        var isKnown = isOwn ? try trail.find(Set(requests), after: start) : [:]
-        var (keys, records) = ([AuditDebt.Key](), [AuditRecord]())
-        for debt in debts {
-            if var call = debt.call, isKnown[call.request] != true {
-                if isKnown[call.request] == nil, progress(of: debt, isOwn: isOwn) != .over { continue }
+        let pendingEntries = try store.pendingAuditRecords(of: node, limit: AnchorTrail.clearedMax)
+            .filter { !clearable.contains($0.key) && !($0.key.isCallKey && progress(of: $0, isOwn: isOwn) == .recent) }
+        guard let start = pendingEntries.map(\.recordCount).min() else { return ([], []) }
+        let requests = pendingEntries.compactMap(\.call?.request) + pendingEntries.flatMap(\.systemEvents).map(\.request)
+        // Has an entry for each request that is already in the trail; the value says whether its outcome is known.
+        var hasKnownOutcome = isOwn ? try trail.find(Set(requests), after: start) : [:]
+        var (keys, records) = ([PendingAuditRecords.Key](), [AuditRecord]())
+        for entry in pendingEntries {
+            if var call = entry.call, hasKnownOutcome[call.request] != true {
+                if hasKnownOutcome[call.request] == nil, progress(of: entry, isOwn: isOwn) != .finished { continue }
                 call.fields.add(.outcome, AuditOutcome.ok.rawValue)
-                call.fields.add(.addendum, isKnown[call.request] == nil ? "SERVICE_OUTAGE" : "UPDATED_DATA")
+                call.fields.add(.addendum, hasKnownOutcome[call.request] == nil ? "SERVICE_OUTAGE" : "UPDATED_DATA")
                 records.append(call)
-                isKnown[call.request] = true
+                hasKnownOutcome[call.request] = true
             }
-            records += debt.acts.filter { isKnown[$0.request] == nil }
-            keys.append(debt.key)
+            records += entry.systemEvents.filter { hasKnownOutcome[$0.request] == nil }
+            keys.append(entry.key)
         }
         return (keys, records.sorted { $0.time < $1.time })
     }
 
-    /// Another node's calls are over: it is gone.
-    private func progress(of debt: AuditDebt, isOwn: Bool) -> CallProgress {
-        guard isOwn, let call = debt.call else { return .over }
+    /// Another node's calls count as finished, since that node has been removed.
+    private func progress(of entry: PendingAuditRecords, isOwn: Bool) -> CallProgress {
+        guard isOwn, let call = entry.call else { return .finished }
         return CallProgress(
-            of: call, after: debt.recordCount, opening: trail.opening, hasMissed: trail.missedCount > 0,
+            of: call, after: entry.recordCount, opening: trail.atStartup, hasMissed: trail.missedCount > 0,
             now: member.node.clock.now.millisecondsSince1970)
     }
 }

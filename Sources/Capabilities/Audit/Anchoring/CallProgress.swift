@@ -1,31 +1,32 @@
 internal import AuditRecords
 
-/// How far one of this node's calls may be, whose change is done and whose debt is still in the state.
+/// The presumed progress of a call on this node whose change has been applied, but whose audit record is still pending
+/// in the state.
 enum CallProgress {
-    /// It most likely brings a receipt, and is not looked for in the files.
-    case young
-    /// It may still write its own record.
+    /// The call will most likely produce a receipt soon, so the trail's files are not searched for it.
+    case recent
+    /// The call may still write its own record.
     case slow
-    /// If the trail does not have it, the node writes it from the debt.
-    case over
+    /// The call has ended. If its record is not in the trail, the node writes it from the pending copy.
+    case finished
 
-    /// In milliseconds.
-    private static let (receiptTime, patience): (Int64, Int64) = (500, 20_000)
+    /// Both in milliseconds: how long to wait for a receipt, and for the call's own record.
+    private static let (receiptTimeout, recordTimeout): (Int64, Int64) = (500, 20_000)
 
-    /// - Parameters:
-    ///   - recordCount: How many records the trail had when the change was proposed.
-    ///   - opening: See ``Trail/opening``.
-    ///   - hasMissed: Whether this process has failed to write a record.
+    /// - Parameter recordCount: The trail's length when the change was proposed.
+    /// - Parameter opening: See ``Trail/atStartup``.
+    /// - Parameter hasMissed: Whether this process has failed to write a record.
     init(of call: AuditRecord, after recordCount: UInt64, opening: (count: UInt64, time: Int64), hasMissed: Bool, now: Int64) {
-        // The count tells it after the clock was set back, and the time while no record could be written.
-        let isOfThisProcess = recordCount > opening.count || call.time >= opening.time
-        // An operator's command brings no receipt, and may write for minutes.
-        let isOfOperator = call.fields[.callerType] == "Operator"
+        // Check both: the count still works after the clock was set back, and the time still works while no record can
+        // be written.
+        let isFromThisProcess = recordCount > opening.count || call.time >= opening.time
+        // An operator's command produces no receipt, and may keep writing for minutes.
+        let isFromOperator = call.fields[.callerType] == "Operator"
         let age = abs(now - call.time)
-        if !isOfThisProcess || age >= (isOfOperator && !hasMissed ? 30 : 1) * Self.patience {
-            self = .over
+        if !isFromThisProcess || age >= (isFromOperator && !hasMissed ? 30 : 1) * Self.recordTimeout {
+            self = .finished
         } else {
-            self = age < Self.receiptTime && !isOfOperator ? .young : .slow
+            self = age < Self.receiptTimeout && !isFromOperator ? .recent : .slow
         }
     }
 }

@@ -10,106 +10,108 @@ internal import Processes
 internal import Secrets
 internal import State
 
-/// The trails of a cluster, reached through one node: from a command on its machine, or from inside it.
+/// Accesses a cluster's audit trails through one node, either over its admin socket or from within its process.
 package struct AuditClient: ClusterTrails {
-    private enum Way {
+    private enum Transport {
         case socket(AdminClient)
-        case inside(NodeContext)
+        case inProcess(NodeContext)
     }
 
-    /// The exit status of a command that has not heard every node.
-    static let incomplete = ExitCode(2)
-    /// So many fit into an answer, each with the most and longest labels.
+    /// The exit status of a command that did not get a response from every node.
+    static let incompleteExitCode = ExitCode(2)
+    /// The number of secrets that fit into one response, even with the most and longest labels.
     private static let secretsPerPage = 250
 
-    private let way: Way
+    private let transport: Transport
     let overview: AuditOverview
-    /// Nil from a node of release 0.8.0.
+    /// Nil if the node runs release 0.8.0.
     let setting: TrailSetting?
     /// The trails that a search reads.
     var trails: [UInt64]
 
-    /// Puts the command on record.
+    /// Connects over the admin socket, and records the command in the audit trail.
     init(socket node: AdminClient, command: String) async throws {
-        let setting = try? JSONText.value(TrailSetting.self, from: try node.ask(TrailSetting.Request.trailSetting))
+        let setting = try? JSONText.value(TrailSetting.self, from: try node.sendRequest(TrailSetting.Request.trailSetting))
         let overview = try JSONDecoder().decode(AuditOverview.self, from: try await Self.json(.overview(command: command), .socket(node)))
         self.init(.socket(node), overview, setting)
     }
 
-    /// - Parameter isContinued: For a later page, which does not ask all nodes again which copies they hold.
-    init(inside node: NodeContext, isContinued: Bool) async throws {
+    /// - Parameter isContinued: True for a later page, which reuses a recent list of copies instead of querying all
+    ///   nodes again.
+    init(inProcess node: NodeContext, isContinued: Bool) async throws {
         let overview = try await AuditHandler(on: node).overview(holdingsAge: isContinued ? .seconds(30) : .zero)
-        self.init(.inside(node), overview, try TrailSetting(on: node))
+        self.init(.inProcess(node), overview, try TrailSetting(on: node))
     }
 
-    private init(_ way: Way, _ overview: AuditOverview, _ setting: TrailSetting?) {
-        (self.way, self.overview, self.setting, trails) = (way, overview, setting, overview.trails)
+    private init(_ transport: Transport, _ overview: AuditOverview, _ setting: TrailSetting?) {
+        (self.transport, self.overview, self.setting, trails) = (transport, overview, setting, overview.trails)
     }
 
     package func nodes() -> [UInt64] { trails }
     var activeMembers: [AuditOverview.Member] { overview.members.filter { !$0.isRemoved } }
 
-    func ask<Value: Codable>(_ id: UInt64, _ question: TrailQuestion) async throws -> Value {
-        try TrailAnswer.value(in: try await Self.json(.ask(node: id, question), way))
+    func send<Value: Codable>(_ id: UInt64, _ request: TrailRequest) async throws -> Value {
+        try TrailAnswer.value(in: try await Self.json(.ask(node: id, request), transport))
     }
 
     package func search(_ query: AuditQuery, on node: UInt64, from start: UInt64, limit: Int) async throws -> AuditPage {
-        try await ask(node, .search(query, from: start, limit: limit))
+        try await send(node, .search(query, from: start, limit: limit))
     }
 
-    /// What the first page of each answer says.
+    /// Notes to include in the first page of each response.
     var notes: [String] {
         setting?.isOff == true ? ["The audit trail is off, so new calls are not recorded; 'conclave audit on' on a node starts it."] : []
     }
 
-    /// One page of the secrets that the viewer sees. On the admin socket they come all at once.
-    func secrets(from place: SecretPlace, for viewer: Viewer) async throws -> (secrets: [SecretSummary], next: SecretPlace?) {
-        guard case .inside(let node) = way else {
-            return (try JSONDecoder().decode([SecretSummary].self, from: try await Self.json(.secrets, way)), nil)
+    /// Returns one page of the secrets that the viewer may see. Over the admin socket, returns all secrets at once.
+    func secrets(from cursor: SecretListCursor, for viewer: Viewer) async throws -> (secrets: [SecretSummary], next: SecretListCursor?) {
+        guard case .inProcess(let node) = transport else {
+            return (try JSONDecoder().decode([SecretSummary].self, from: try await Self.json(.secrets, transport)), nil)
         }
-        return try await blocking { [store = node.store] in
-            let accounts = try (viewer.onlyAccount.map { [$0] } ?? store.accounts()).filter { $0.rawValue >= place.account }
+        return try await runBlocking { [store = node.store] in
+            let accounts = try (viewer.onlyAccount.map { [$0] } ?? store.accounts()).filter { $0.rawValue >= cursor.account }
             guard let account = accounts.first else { return ([], nil) }
             var query = ListQuery(account: account)
             (query.includesScheduled, query.limit) = (true, Self.secretsPerPage)
-            if account.rawValue == place.account { query.cursor = place.after.flatMap(ListCursor.init) }
+            if account.rawValue == cursor.account { query.cursor = cursor.after.flatMap(ListCursor.init) }
             let page = try store.list(query)
-            let next = page.next.map { SecretPlace(account: account.rawValue, after: $0.bytes) }
-            return (page.records.map { SecretSummary($0, in: store) }, next ?? accounts.dropFirst().first.map { SecretPlace(account: $0.rawValue) })
+            let next = page.next.map { SecretListCursor(account: account.rawValue, after: $0.bytes) }
+            return (page.records.map { SecretSummary($0, in: store) }, next ?? accounts.dropFirst().first.map { SecretListCursor(account: $0.rawValue) })
         }
     }
 
-    private static func json(_ request: AuditRequest, _ way: Way) async throws -> Data {
-        switch way {
-        case .inside(let node): try await AuditHandler(on: node).answer(request).body.withUnsafeBytes { Data($0) }
+    private static func json(_ request: AuditRequest, _ transport: Transport) async throws -> Data {
+        switch transport {
+        case .inProcess(let node): try await AuditHandler(on: node).answer(request).body.withUnsafeBytes { Data($0) }
         case .socket(let node):
-            try await blocking {
+            try await runBlocking {
                 var json = Data()
-                try node.ask(request) { json.append(contentsOf: $0) }
+                try node.sendRequest(request) { json.append(contentsOf: $0) }
                 return json
             }
         }
     }
 }
 
-/// A place among the secrets of all accounts.
-struct SecretPlace: Codable, Sendable {
+/// A pagination cursor over the secrets of all accounts.
+struct SecretListCursor: Codable, Sendable {
     var account: UInt64 = 0
     var after: [UInt8]?
 }
 
-/// What a reader of the trails wants to know of the node that it asks.
+/// What a reader of the trails needs to know from the node that it queries: whether auditing is off, and which actions
+/// exist.
 struct TrailSetting: Codable, Sendable {
     enum Request: AdminRequest {
         case trailSetting
 
         static var envelope: String? { nil }
-        var patienceSeconds: Int { 10 }
+        var timeoutSeconds: Int { 10 }
         var auditFields: AuditFields? { nil }
     }
 
     let isOff: Bool
-    /// The names of the API's operations, as records spell them.
+    /// The names of the API's operations, as they appear in records.
     let actions: [String]
 
     init(on node: NodeContext) throws {

@@ -14,14 +14,14 @@ struct AuditCommands: AsyncParsableCommand {
             commandName: "search", abstract: "Show the newest records that match.",
             discussion: "Example:\n  conclave audit search --secret 'prod/payments/*' --action GetSecretValue --since yesterday")
 
-        @OptionGroup var options: LookOptions
+        @OptionGroup var options: AdminQueryOptions
         @OptionGroup var filter: AuditFilter
 
         @Option(help: "The largest number of records to show.")
         var limit = "100"
 
         func run() async throws {
-            let (search, count) = (try filter.search(.newest), try Given(text: limit, origin: "--limit").read(Reader.number(in: 1...100_000)))
+            let (search, count) = (try filter.search(.newest), try RawSetting(text: limit, origin: "--limit").parse(SettingParser.number(in: 1...100_000)))
             var reader = try await TrailReader(try options.connect(), command: "search")
             let found = try await reader.newest(count + 1, of: search)
             let records = found.prefix(count).reversed()
@@ -30,10 +30,10 @@ struct AuditCommands: AsyncParsableCommand {
             } else if records.isEmpty {
                 FileHandles.print((["No record matches."] + filter.hints).joined(separator: " ") + "\n")
             } else {
-                FileHandles.print(TextTable.text(FoundRecord.heads, records.map(\.cells)))
+                FileHandles.print(TextTable.text(FoundRecord.columnHeaders, records.map(\.cells)))
             }
-            if found.count > count { FileHandles.say("Older records match too; raise --limit, or use 'conclave audit export'.") }
-            try reader.end()
+            if found.count > count { FileHandles.printToStandardError("Older records match too; raise --limit, or use 'conclave audit export'.") }
+            try reader.throwIfIncomplete()
         }
     }
 
@@ -42,26 +42,26 @@ struct AuditCommands: AsyncParsableCommand {
             commandName: "tail", abstract: "Show the last ten records that match, and new ones as they come.",
             discussion: "Example:\n  conclave audit tail --outcome denied")
 
-        @OptionGroup var options: LookOptions
+        @OptionGroup var options: AdminQueryOptions
         @OptionGroup var filter: AuditFilter
 
         func run() async throws {
             var search = try filter.search(.follow)
             search.limit = SearchAuditRecords.limitMax
             var reader = try await TrailReader(try options.connect(), command: "tail")
-            // First the place to follow from, so that no record falls between the two searches.
-            var page = try await reader.ask(search)
+            // Get the follow position first, so that no record is missed between the two searches.
+            var page = try await reader.run(search)
             let last = try await reader.newest(10, of: search)
             last.reversed().forEach(show)
             let shown = Set(last.map(\.eventId))
             while let token = page.nextToken {
                 if page.records.count < 100 { try await Task.sleep(for: .milliseconds(500)) }
                 search.nextToken = token
-                page = try await reader.ask(search)
+                page = try await reader.run(search)
                 for record in page.records where !shown.contains(record.eventId) { show(record) }
-                reader.tell(page.gaps)
+                reader.report(page.gaps)
             }
-            throw AuditClient.incomplete
+            throw AuditClient.incompleteExitCode
         }
 
         private func show(_ record: FoundRecord) {
@@ -74,7 +74,7 @@ struct AuditCommands: AsyncParsableCommand {
             commandName: "export", abstract: "Print all records that match, oldest first, each as a line of CloudTrail's JSON.",
             discussion: "Example:\n  conclave audit export --since yesterday --until today > audit.jsonl")
 
-        @OptionGroup var options: LookOptions
+        @OptionGroup var options: AdminQueryOptions
         @OptionGroup var filter: AuditFilter
 
         func run() async throws {
@@ -82,12 +82,12 @@ struct AuditCommands: AsyncParsableCommand {
             search.limit = SearchAuditRecords.limitMax
             var reader = try await TrailReader(try options.connect(), command: "export")
             repeat {
-                let page = try await reader.ask(search)
+                let page = try await reader.run(search)
                 FileHandles.print(page.records.map { $0.cloudTrailEvent + "\n" }.joined())
-                reader.tell(page.gaps)
+                reader.report(page.gaps)
                 search.nextToken = page.nextToken
             } while search.nextToken != nil
-            try reader.end()
+            try reader.throwIfIncomplete()
         }
     }
 }

@@ -5,7 +5,7 @@ internal import Node
 internal import Operator
 internal import Telemetry
 
-/// What AWS Secrets Manager costs, in US dollars: aws.amazon.com/secrets-manager/pricing.
+/// AWS Secrets Manager's prices in US dollars, from aws.amazon.com/secrets-manager/pricing.
 private struct Prices: Encodable {
     let asOf = "2025-01"
     let secretMonth = 0.40
@@ -17,13 +17,13 @@ extension AuditCommands {
         static let configuration = CommandConfiguration(
             commandName: "cost", abstract: "Count the calls of Secrets Manager by account and month, and say what AWS would have charged.",
             discussion: """
-                The command counts the calls that are still on record, and the secrets that still exist, each from the day of its creation.
+                The command counts the calls that are still in the audit trail, and the secrets that still exist, each from the day of its creation.
 
                 Example:
                   conclave audit cost --data-dir /var/lib/conclave
                 """)
 
-        @OptionGroup var options: LookOptions
+        @OptionGroup var options: AdminQueryOptions
 
         private struct Row: Encodable {
             let month: String
@@ -40,14 +40,14 @@ extension AuditCommands {
 
         func run() async throws {
             var reader = try await TrailReader(try options.connect(), command: GetAuditCost.command)
-            var (question, all) = (GetAuditCost(), GetAuditCost.Answer())
+            var (request, all) = (GetAuditCost(), GetAuditCost.Answer())
             repeat {
-                let page = try await reader.ask(question)
-                reader.tell(page.gaps)
+                let page = try await reader.run(request)
+                reader.report(page.gaps)
                 all.secrets += page.secrets
                 all.calls += page.calls
-                question.nextToken = page.nextToken
-            } while question.nextToken != nil
+                request.nextToken = page.nextToken
+            } while request.nextToken != nil
             let prices = Prices()
             let rows = Self.rows(all, prices)
             if options.format == .json {
@@ -59,7 +59,7 @@ extension AuditCommands {
                     "Prices of \(prices.asOf): \(Self.text(prices.secretMonth)) a secret and month, \(Self.text(prices.tenThousandCalls)) for 10,000 calls.\n"
                 )
             }
-            try reader.end()
+            try reader.throwIfIncomplete()
         }
 
         private static func rows(_ all: GetAuditCost.Answer, _ prices: Prices) -> [Row] {
@@ -74,11 +74,11 @@ extension AuditCommands {
             }
             for calls in all.calls { add(calls: calls.count, calls.account, on: calls.day) }
             let today = WallClock.seconds / 86_400
-            let births = Dictionary(grouping: all.secrets, by: \.account)
+            let createdByAccount = Dictionary(grouping: all.secrets, by: \.account)
             for day in all.calls.map(\.day).reduce(today, min)...today {
-                let length = ((day - 30)...(day + 30)).count { CivilDate(daysSince1970: $0).month == CivilDate(daysSince1970: day).month }
-                for (account, made) in births {
-                    add(secretMonths: Double(made.reduce(0) { $1.day <= day ? $0 + $1.count : $0 }) / Double(length), account, on: day)
+                let daysInMonth = ((day - 30)...(day + 30)).count { CivilDate(daysSince1970: $0).month == CivilDate(daysSince1970: day).month }
+                for (account, made) in createdByAccount {
+                    add(secretMonths: Double(made.reduce(0) { $1.day <= day ? $0 + $1.count : $0 }) / Double(daysInMonth), account, on: day)
                 }
             }
             return rows.sorted { $0.key < $1.key }.map(\.value).filter { $0.dollars > 0 }

@@ -1,6 +1,6 @@
 internal import ArgumentParser
 
-/// The options that choose records.
+/// The options that filter audit records.
 struct AuditFilter: ParsableArguments {
     @Option(help: "Who called: the name or ARN of a user, a role or a session, root, or an access key id. Names match in any case, and may have *.")
     var principal: String?
@@ -26,7 +26,7 @@ struct AuditFilter: ParsableArguments {
     @Option(help: "Before this time.")
     var until: String?
 
-    /// Why the given options may have matched nothing, in sentences.
+    /// Hints, as full sentences, on why the given options may have matched nothing.
     var hints: [String] {
         [
             secret.map { _ in "--secret matches a whole name, with its case; * stands for any characters." },
@@ -35,11 +35,11 @@ struct AuditFilter: ParsableArguments {
         ].compactMap { $0 }
     }
 
-    /// - Throws: What is wrong with an option, before any node is asked.
+    /// - Throws: If an option is invalid. This check runs before any node is contacted.
     func search(_ order: SearchAuditRecords.Order) throws -> SearchAuditRecords {
         var search = SearchAuditRecords(principal: principal, secret: secret, action: action, outcome: outcome, requestId: requestId)
         (search.account, search.since, search.until, search.order) = (account, since, until, order)
-        _ = try search.query(knowing: [])
+        _ = try search.query(knownActions: [])
         return search
     }
 }

@@ -10,7 +10,7 @@ internal import Raft
 internal import Secrets
 internal import State
 
-/// The way from a running node to the trails of its cluster, for operators and for LookupEvents.
+/// Gives a running node access to its cluster's audit trails, for operator commands and for LookupEvents.
 struct AuditHandler: ClusterTrails {
     let copier: TrailCopier
 
@@ -30,44 +30,44 @@ struct AuditHandler: ClusterTrails {
         let json =
             switch request {
             case .overview: try JSONEncoder().encode(try await overview(holdingsAge: .zero))
-            case .secrets: try await blocking { try JSONEncoder().encode(try secrets()) }
+            case .secrets: try await runBlocking { try JSONEncoder().encode(try secrets()) }
             case .ask(let node, let question, let takesCopies):
-                takesCopies == true ? try await askWithCopies(node, question) : try await ask(node, question)
+                takesCopies == true ? try await sendUsingCopies(node, question) : try await send(node, question)
             }
         return AdminHandler.Answer(body: json.withUnsafeBytes { SecretBytes(copying: $0) })
     }
 
-    private func askWithCopies(_ key: UInt64, _ question: TrailQuestion) async throws -> Data {
+    private func sendUsingCopies(_ key: UInt64, _ request: TrailRequest) async throws -> Data {
         func json(_ value: some Codable) throws -> Data { try JSONEncoder().encode(TrailAnswer(value: value)) }
-        switch question {
-        case .search(let query, let start, _): return try json(try await step(in: key, question, query, from: start) as AuditPage)
-        case .tally(_, let query, let start): return try json(try await step(in: key, question, query, from: start) as AuditTally)
-        case .verify: return try await ask(key, question)
-        case .verifyCopy(let chain, _): return try json(try await copier.ask(key, .read(chain, through: .max, question)) as Verification)
+        switch request {
+        case .search(let query, let start, _): return try json(try await step(in: key, request, query, from: start) as AuditPage)
+        case .tally(_, let query, let start): return try json(try await step(in: key, request, query, from: start) as AuditTally)
+        case .verify: return try await send(key, request)
+        case .verifyCopy(let chain, _): return try json(try await copier.sendAndDecode(key, .read(chain, through: .max, request)) as Verification)
         }
     }
 
-    private func step<Step: ReadingStep>(in key: UInt64, _ question: TrailQuestion, _ query: AuditQuery, from start: UInt64) async throws -> Step {
-        try await TrailRouter(copier: copier, query: query, start: start, question: question).step(in: key) {
-            try TrailAnswer.value(in: try await ask(key, question))
+    private func step<Step: ReadingStep>(in key: UInt64, _ request: TrailRequest, _ query: AuditQuery, from start: UInt64) async throws -> Step {
+        try await TrailRouter(copier: copier, query: query, start: start, trailQuery: request).step(in: key) {
+            try TrailAnswer.value(in: try await send(key, request))
         }
     }
 
-    private func ask(_ node: UInt64, _ question: TrailQuestion) async throws -> Data {
-        let question = ByteBuffer(bytes: try JSONEncoder().encode(question))
-        if node == member.node.id.raw { return Data(await TrailQuestion.answer(question, from: copier.trail).readableBytesView) }
-        guard let answer = try? await member.askAudit(of: NodeID(node), question) else { throw CommandFailure(description: "it does not answer") }
+    private func send(_ node: UInt64, _ request: TrailRequest) async throws -> Data {
+        let request = ByteBuffer(bytes: try JSONEncoder().encode(request))
+        if node == member.node.id.raw { return Data(await TrailRequest.answer(request, from: copier.trail).readableBytesView) }
+        guard let answer = try? await member.queryAudit(of: NodeID(node), request) else { throw CommandFailure(description: "it does not answer") }
         return Data(answer.readableBytesView)
     }
 
-    /// - Parameter holdingsAge: How old the list of copies may be. To renew it, the node asks all others.
+    /// - Parameter holdingsAge: The maximum age of the cached list of copies. Refreshing it queries all other nodes.
     func overview(holdingsAge: Swift.Duration) async throws -> AuditOverview {
-        // Trails are read without a majority, too.
+        // Trails must be readable even without a quorum.
         let isCurrent = (try? await member.catchUp()) != nil
         let members = try store.nodes().map {
             AuditOverview.Member(id: $0.id.raw, isRemoved: $0.state != .active, anchor: try store.auditAnchor(of: $0.id))
         }
-        let holdings = await copier.askHoldings(unlessWithin: holdingsAge)
+        let holdings = await copier.refreshHoldings(unlessWithin: holdingsAge)
         let copies = holdings.filter { !$0.isOriginal }.sorted { ($0.chain.key, $0.holder) < ($1.chain.key, $1.holder) }
         return AuditOverview(region: store.scope.region, members: members, isCurrent: isCurrent, copies: copies, searched: try nodes())
     }

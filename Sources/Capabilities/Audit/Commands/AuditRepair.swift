@@ -19,12 +19,12 @@ extension AuditCommands {
 
         @OptionGroup var node: RunningNode
 
-        @Flag(help: "Where no node has a good copy: put the loss on record, and stop reporting it as damage.")
+        @Flag(help: "Where no node has a good copy: record the loss in the audit trail, and stop reporting it as damage.")
         var acceptLoss = false
 
         func run() async throws {
             let socket = AdminClient(directory: try DataDirectory(flag: node.dataDir))
-            let scope = try JSONText.value(RepairScope.self, from: try socket.ask(RepairRequest.begin))
+            let scope = try JSONText.value(RepairScope.self, from: try socket.sendRequest(RepairRequest.begin))
             let client = try await AuditClient(socket: socket, command: "repair")
             let copies = (client.overview.copies ?? []).filter { $0.holder == scope.node }.map(\.chain)
             var run = RepairRun(socket: socket, client: client, node: scope.node, acceptsLoss: acceptLoss)
@@ -32,25 +32,25 @@ extension AuditCommands {
             defer { progress.end() }
             for chain in (scope.hasTrail ? [ChainID(node: scope.node)] : []) + copies { try await run.repair(chain) }
             progress.end()
-            let (outcomes, isLeft) = (run.outcomes, run.outcomes.contains { $0.state == .damaged })
+            let (outcomes, hasDamageLeft) = (run.outcomes, run.outcomes.contains { $0.state == .damaged })
             if node.format == .json {
                 FileHandles.print(JSONText.line(["files": outcomes]))
             } else {
                 FileHandles.print(outcomes.isEmpty ? "No audit file of node \(scope.node) is damaged.\n" : outcomes.map(\.text).joined())
             }
-            tellOfDamage(besides: scope.node, asking: socket)
-            guard isLeft else { return }
-            FileHandles.say("Start the nodes that are down, and try again. If the records are lost for good, add --accept-loss.")
+            reportOtherDamage(besides: scope.node, using: socket)
+            guard hasDamageLeft else { return }
+            FileHandles.printToStandardError("Start the nodes that are down, and try again. If the records are lost for good, add --accept-loss.")
             throw ExitCode.failure
         }
 
-        private func tellOfDamage(besides own: UInt64, asking socket: AdminClient) {
-            guard let report = try? JSONText.value(StatusReport.self, from: try socket.ask(ClusterRequest.findings)) else {
-                return FileHandles.say("Other nodes may have damage too; 'conclave audit verify' checks all nodes.")
+        private func reportOtherDamage(besides own: UInt64, using socket: AdminClient) {
+            guard let report = try? JSONText.value(StatusReport.self, from: try socket.sendRequest(ClusterRequest.findings)) else {
+                return FileHandles.printToStandardError("Other nodes may have damage too; 'conclave audit verify' checks all nodes.")
             }
             let damaged = Set(report.findings.filter { ["audit-damaged", "audit-copy-damaged"].contains($0.code) }.map(\.subject))
             for name in damaged.subtracting(["node \(own)"]).sorted() {
-                FileHandles.say("Audit files of \(name) are damaged. On that node, run: conclave audit repair --data-dir ITS_DIRECTORY")
+                FileHandles.printToStandardError("Audit files of \(name) are damaged. On that node, run: conclave audit repair --data-dir ITS_DIRECTORY")
             }
         }
     }
@@ -59,10 +59,10 @@ extension AuditCommands {
 private struct RepairOutcome: Encodable {
     enum State: String, Encodable { case restored, accepted, damaged }
 
-    /// Whose records these are.
+    /// The node that wrote these records.
     let node: UInt64
     let state: State
-    /// In the data directory.
+    /// Relative to the data directory.
     let folder: String
     let firstRecord: UInt64
     var lastRecord: UInt64?
@@ -74,7 +74,7 @@ private struct RepairOutcome: Encodable {
         case .restored:
             "Restored the records \(firstRecord) to \(lastRecord ?? firstRecord) of node \(node) in \(folder)."
                 + (keptAs.map { " The damaged file is kept as \($0)." } ?? "") + "\n"
-        case .accepted: "The damage at record \(firstRecord) of node \(node) in \(folder) is on record as accepted: \(reason ?? "").\n"
+        case .accepted: "The damage at record \(firstRecord) of node \(node) in \(folder) is recorded as accepted: \(reason ?? "").\n"
         case .damaged: "NOT REPAIRED: record \(firstRecord) of node \(node) in \(folder): \(reason ?? "").\n"
         }
     }
@@ -87,7 +87,7 @@ private struct RepairRun {
     let acceptsLoss: Bool
     private(set) var outcomes: [RepairOutcome] = []
 
-    /// Checks again after each round: a check does not see behind the first damage in a file.
+    /// Verifies again after each round of repairs, since verification stops at the first damage in a file.
     mutating func repair(_ chain: ChainID) async throws {
         let isOwn = chain == ChainID(node: node)
         let folder = isOwn ? "audit" : "audit-copies/\(chain.folder)"
@@ -104,24 +104,24 @@ private struct RepairRun {
             }
             check = try await client.verification(of: chain, on: node)
         }
-        for finding in check.findings { try settle(finding.record, of: chain, in: folder, reasons[finding.record] ?? finding.problem) }
+        for finding in check.findings { try resolveUnrepaired(finding.record, of: chain, in: folder, reasons[finding.record] ?? finding.problem) }
         guard isOwn else { return }
-        for loss in check.openLosses(client.overview.anchor(of: node).losses) {
-            // The node has given these numbers to new records, so the old ones stay in their copies.
+        for loss in check.unresolvedLosses(client.overview.anchor(of: node).losses) {
+            // The node has reused these numbers for new records, so the old records stay in their copies.
             let copy = client.overview.copies?.first { copy in
                 copy.chain.node == node && copy.chain.branch != nil && copy.first <= loss.lowerBound && copy.head.count >= loss.upperBound
             }
             let lost = "the node lost the records through \(loss.upperBound) before it started"
             let reason =
                 lost + (copy.map { ", and searches find them in the copy on node \($0.holder)" } ?? ", and no node that answers has them all")
-            try settle(loss.lowerBound, of: chain, in: folder, reason, isOfAnchor: true, isSafe: copy != nil)
+            try resolveUnrepaired(loss.lowerBound, of: chain, in: folder, reason, isAnchorLoss: true, hasCopy: copy != nil)
         }
     }
 
     private mutating func rebuild(_ finding: Verification.Finding, of chain: ChainID, in folder: String) throws {
         var next: UInt64?
         repeat {
-            let file = try JSONText.value(RepairedFile.self, from: try socket.ask(RepairRequest.rebuild(chain, finding, from: next)))
+            let file = try JSONText.value(RepairedFile.self, from: try socket.sendRequest(RepairRequest.rebuild(chain, finding, from: next)))
             outcomes.append(
                 RepairOutcome(node: chain.node, state: .restored, folder: folder, firstRecord: file.first, lastRecord: file.last, keptAs: file.keptAs)
             )
@@ -129,11 +129,11 @@ private struct RepairRun {
         } while next != nil
     }
 
-    private mutating func settle(
-        _ record: UInt64, of chain: ChainID, in folder: String, _ reason: String, isOfAnchor: Bool = false, isSafe: Bool = false
+    private mutating func resolveUnrepaired(
+        _ record: UInt64, of chain: ChainID, in folder: String, _ reason: String, isAnchorLoss: Bool = false, hasCopy: Bool = false
     ) throws {
-        let isAccepted = acceptsLoss || isSafe
-        if isAccepted { _ = try socket.ask(RepairRequest.accept(chain, record: record, isOfAnchor: isOfAnchor, reason: reason)) }
+        let isAccepted = acceptsLoss || hasCopy
+        if isAccepted { _ = try socket.sendRequest(RepairRequest.accept(chain, record: record, isOfAnchor: isAnchorLoss, reason: reason)) }
         outcomes.append(
             RepairOutcome(node: chain.node, state: isAccepted ? .accepted : .damaged, folder: folder, firstRecord: record, reason: reason))
     }

@@ -7,17 +7,19 @@ internal import Operator
 internal import Processes
 internal import State
 
-/// What commands ask a running node about the trails of its cluster.
+/// Requests that commands send to a running node about its cluster's audit trails.
 enum AuditRequest: AdminRequest {
-    /// Each command asks this first, and so goes on record. The body is an ``AuditOverview``.
+    /// Every command sends this first, which records the command in the audit trail. The response is an
+    /// ``AuditOverview``.
     case overview(command: String)
-    /// The body is a list of ``SecretSummary``.
+    /// The response is a list of ``SecretSummary``.
     case secrets
-    /// The body is a ``TrailAnswer``. A command of release 0.8.0 gets nothing from copies: it would not say what they lack.
-    case ask(node: UInt64, TrailQuestion, takesCopies: Bool? = true)
+    /// Forwards a request to one node's trail; the response is a ``TrailAnswer``. Commands of release 0.8.0 omit
+    /// `takesCopies` and get no records from copies, since they would not report gaps in them.
+    case ask(node: UInt64, TrailRequest, takesCopies: Bool? = true)
 
     static var envelope: String? { "audit" }
-    var patienceSeconds: Int { 60 }
+    var timeoutSeconds: Int { 60 }
 
     var auditFields: AuditFields? {
         switch self {
@@ -36,13 +38,14 @@ struct AuditOverview: Codable, Sendable {
 
     let region: String
     let members: [Member]
-    /// False if no majority has confirmed that these anchors are the newest.
+    /// False if no quorum has confirmed that these anchors are the latest.
     let isCurrent: Bool
-    /// What the nodes that answer have of each other's chains. Nil from a node of release 0.8.0; so is the next.
-    let copies: [Holding]?
+    /// The copies that the responding nodes hold of each other's chains. Nil from a node of release 0.8.0, as is
+    /// `searched`.
+    let copies: [StoredChain]?
     let searched: [UInt64]?
 
-    /// What a search of the whole cluster reads, by ``ChainID/key``.
+    /// The trails that a cluster-wide search reads, by ``ChainID/key``.
     var trails: [UInt64] { searched ?? members.filter { !$0.isRemoved }.map(\.id) }
 
     func anchor(of node: UInt64) -> AuditAnchor { members.first { $0.id == node }?.anchor ?? AuditAnchor() }
@@ -53,42 +56,43 @@ struct SecretSummary: Codable, Sendable {
     let account: String
     let name: String
     let createdAt: Int64
-    /// The beginning of that day. The state knows it with or without a trail.
+    /// The start of the day of the last read. The state tracks this even without an audit trail.
     let lastReadOn: Int64?
     let isDeleted: Bool
-    /// By version.
+    /// Labels by version ID.
     let labels: [String: [String]]
 }
 
-/// One step of reading one node's trail. As JSON it also goes from node to node, so members are only ever added.
-package enum TrailQuestion: Codable, Sendable {
+/// A request for one step of reading a node's trail. It is also sent between nodes as JSON, so members may only be
+/// added.
+package enum TrailRequest: Codable, Sendable {
     case search(AuditQuery, from: UInt64, limit: Int)
     case tally(AuditTally.Subject, AuditQuery, from: UInt64)
     case verify(Verification)
-    /// Of a copy that the node holds. Between nodes it is part of a ``CopyQuestion``.
+    /// Verifies a copy that the node holds. Between nodes, this is wrapped in a ``CopyRequest``.
     case verifyCopy(ChainID, Verification)
 
     static var noTrail: CommandFailure { CommandFailure(description: "it keeps no audit trail; 'conclave status' says how to switch it on") }
 
-    /// - Returns: A ``TrailAnswer``.
-    package static func answer(_ question: ByteBuffer, from trail: Trail?) async -> ByteBuffer {
+    /// - Returns: An encoded ``TrailAnswer``.
+    package static func answer(_ request: ByteBuffer, from trail: Trail?) async -> ByteBuffer {
         func encoded(_ answer: TrailAnswer<some Any>) -> ByteBuffer { ByteBuffer(bytes: (try? JSONEncoder().encode(answer)) ?? Data()) }
         guard let trail, !trail.isUnused else { return encoded(TrailAnswer<Bool>(error: "\(noTrail)")) }
         do {
-            switch try JSONDecoder().decode(Self.self, from: Data(question.readableBytesView)) {
+            switch try JSONDecoder().decode(Self.self, from: Data(request.readableBytesView)) {
             case .search(let query, let start, let limit):
-                let page = try await blocking { try trail.search(query, from: start, limit: limit) }
-                if page.hasDamage == true { trail.askForCheck() }
+                let page = try await runBlocking { try trail.search(query, from: start, limit: limit) }
+                if page.hasDamage == true { trail.requestCheck() }
                 return encoded(TrailAnswer(value: page))
             case .tally(let subject, let query, let start):
-                let tally = try await blocking { try trail.tally(subject, of: query, from: start) }
-                if tally.hasDamage == true { trail.askForCheck() }
+                let tally = try await runBlocking { try trail.tally(subject, of: query, from: start) }
+                if tally.hasDamage == true { trail.requestCheck() }
                 return encoded(TrailAnswer(value: tally))
             case .verify(let verification):
-                let check = try await blocking { try trail.verify(verification) }
-                if check.isDone, !check.findings.isEmpty { trail.noteDamage() }
+                let check = try await runBlocking { try trail.verify(verification) }
+                if check.isDone, !check.findings.isEmpty { trail.reportDamage() }
                 return encoded(TrailAnswer(value: check))
-            case .verifyCopy: return encoded(TrailAnswer<Bool>(error: "this question is for its copies"))
+            case .verifyCopy: return encoded(TrailAnswer<Bool>(error: "this request applies to its copies, not to its own trail"))
             }
         } catch {
             return encoded(TrailAnswer<Bool>(error: "\(error)"))

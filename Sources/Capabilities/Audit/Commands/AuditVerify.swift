@@ -17,7 +17,7 @@ extension AuditCommands {
                   conclave audit verify --data-dir /var/lib/conclave
                 """)
 
-        @OptionGroup var options: LookOptions
+        @OptionGroup var options: AdminQueryOptions
 
         func run() async throws {
             let progress = ProgressLine("Verifying the audit trail")
@@ -29,10 +29,10 @@ extension AuditCommands {
     }
 }
 
-/// How the trails of all nodes stand, with their copies.
+/// The verification results for all nodes' trails and their copies.
 struct TrailVerdict: Codable, Sendable {
     private var nodes: [TrailReport] = []
-    /// False if no majority has confirmed the anchors.
+    /// False if no quorum has confirmed the anchors.
     private let isCurrent: Bool
 
     init(_ client: AuditClient) async throws {
@@ -40,42 +40,42 @@ struct TrailVerdict: Codable, Sendable {
         for member in client.overview.members { nodes.append(await TrailReport(member, client)) }
     }
 
-    /// For who may not know how busy the cluster is.
+    /// The verdict without record counts, for viewers who may not learn how busy the cluster is.
     var withoutCounts: TrailVerdict {
         var verdict = self
         verdict.nodes = nodes.map(\.withoutCounts)
         return verdict
     }
 
-    /// - Throws: The exit status, unless all is well.
+    /// - Throws: An `ExitCode` if anything is damaged or could not be checked.
     func show(as format: OutputFormat) throws {
         FileHandles.print(format == .json ? JSONText.line(["nodes": nodes]) : nodes.map(\.text).joined())
-        if !isCurrent { FileHandles.say("The cluster has no majority, so it may know of newer records than these.") }
+        if !isCurrent { FileHandles.printToStandardError("The cluster has no majority, so it may know of newer records than these.") }
         let states = nodes.flatMap { report in [(report.node, report.state)] + report.copies.map { ($0.holder, $0.state) } }
         let damaged = Set(states.filter { $0.1 == .damaged }.map(\.0)).sorted()
-        for node in damaged { FileHandles.say("Run 'conclave audit repair' on the machine of node \(node).") }
+        for node in damaged { FileHandles.printToStandardError("Run 'conclave audit repair' on the machine of node \(node).") }
         if !damaged.isEmpty { throw ExitCode.failure }
-        if states.contains(where: { $0.1 == .unchecked }) || !isCurrent { throw AuditClient.incomplete }
+        if states.contains(where: { $0.1 == .unchecked }) || !isCurrent { throw AuditClient.incompleteExitCode }
     }
 }
 
 extension AuditClient {
-    /// Checks all files that one node has of a chain.
+    /// Verifies all of a chain's files on one node.
     func verification(of chain: ChainID, on holder: UInt64) async throws -> Verification {
         var check = Verification(against: chain.branch == nil ? overview.anchor(of: chain.node).head : .empty)
-        while !check.isDone { check = try await ask(holder, chain == ChainID(node: holder) ? .verify(check) : .verifyCopy(chain, check)) }
+        while !check.isDone { check = try await send(holder, chain == ChainID(node: holder) ? .verify(check) : .verifyCopy(chain, check)) }
         return check
     }
 }
 
 private enum TrailState: String, Codable { case intact, damaged, unchecked, removed }
 
-/// How one node's trail stands.
+/// The verification result for one node's trail.
 private struct TrailReport: Codable {
     let node: UInt64
     private(set) var state = TrailState.removed
     private(set) var anchoredRecords: UInt64?
-    /// Of the anchored ones, those that neither the node nor a copy could show.
+    /// The number of anchored records that neither the node nor any copy could provide.
     private(set) var missingRecords: UInt64?
     private(set) var firstRecord: UInt64?
     private(set) var lastRecord: UInt64?
@@ -95,7 +95,7 @@ private struct TrailReport: Codable {
             let check = try await client.verification(of: ChainID(node: node), on: node)
             (firstRecord, lastRecord, missingRecords) = (check.first, check.checkedThrough, nil)
             if case let all = (check.accepted ?? []) + (check.acceptedLosses ?? []), !all.isEmpty { accepted = all.sorted() }
-            let losses = check.openLosses(member.anchor.losses).map {
+            let losses = check.unresolvedLosses(member.anchor.losses).map {
                 Verification.Finding(
                     $0.lowerBound, "when the node started, it no longer had the records from here through \($0.upperBound) as they were")
             }
@@ -134,9 +134,9 @@ private struct TrailReport: Codable {
 
 private struct CopyReport: Codable {
     let holder: UInt64
-    /// In the holder's data directory.
+    /// Relative to the holder's data directory.
     let folder: String
-    /// Whether these are records that their node no longer has.
+    /// Whether the copy holds records that the originating node has lost.
     let lostByNode: Bool
     private(set) var state = TrailState.unchecked
     private(set) var firstRecord: UInt64?
@@ -145,7 +145,7 @@ private struct CopyReport: Codable {
     private(set) var accepted: [UInt64]?
     private(set) var reason: String?
 
-    init(_ holding: Holding, _ client: AuditClient) async {
+    init(_ holding: StoredChain, _ client: AuditClient) async {
         (holder, folder, lostByNode) = (holding.holder, "audit-copies/\(holding.chain.folder)", holding.chain.branch != nil)
         do {
             let check = try await client.verification(of: holding.chain, on: holder)
@@ -177,6 +177,6 @@ private struct CopyReport: Codable {
 extension Verification.Finding {
     fileprivate func text(in folder: String) -> String {
         "Record \(record): \(problem)." + (file.map { " The file is \(folder)/\($0)." } ?? "")
-            + (uncheckedThrough.map { " The records behind it are not checked, through \($0)." } ?? "")
+            + (uncheckedThrough.map { " The records after it are not checked, through \($0)." } ?? "")
     }
 }

@@ -15,7 +15,7 @@ package struct SecretUsage: AsyncParsableCommand {
               conclave secret usage 'prod/payments/*' --days 7
             """)
 
-    @OptionGroup var options: LookOptions
+    @OptionGroup var options: AdminQueryOptions
 
     @Argument(help: "The name or ARN of a secret, or a pattern: 'prod/payments/*'. (default: all)")
     var secret: String?
@@ -29,15 +29,15 @@ package struct SecretUsage: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
-        let days = try Given(text: days, origin: "--days").read(Reader.number(in: 1...GetSecretUsage.daysMax))
+        let days = try RawSetting(text: days, origin: "--days").parse(SettingParser.number(in: 1...GetSecretUsage.daysMax))
         var reader = try await TrailReader(try options.connect(), command: GetSecretUsage.command)
-        var question = GetSecretUsage(secret: secret, days: days)
+        var query = GetSecretUsage(secret: secret, days: days)
         var (secrets, since) = ([GetSecretUsage.Secret](), "")
-        // By secret, then by version and reader.
+        // Read totals, keyed by secret ARN and then by [version, reader].
         var sums: [String: [[String]: GetSecretUsage.Reads]] = [:]
         repeat {
-            let page = try await reader.ask(question)
-            reader.tell(page.gaps)
+            let page = try await reader.run(query)
+            reader.report(page.gaps)
             secrets += page.secrets
             for var reads in page.reads {
                 let key = [reads.version, reads.reader]
@@ -46,9 +46,9 @@ package struct SecretUsage: AsyncParsableCommand {
                 }
                 sums[reads.secret, default: [:]][key] = reads
             }
-            (since, question.nextToken) = (page.since, page.nextToken)
-        } while question.nextToken != nil
-        let all = secrets.map { SecretUse($0, Array((sums[$0.arn] ?? [:]).values), since: since) }
+            (since, query.nextToken) = (page.since, page.nextToken)
+        } while query.nextToken != nil
+        let all = secrets.map { SecretUsageSummary($0, Array((sums[$0.arn] ?? [:]).values), since: since) }
         let uses = all.filter { !unused || $0.unused }.sorted { $0.arn < $1.arn }
         if options.format == .json {
             FileHandles.print(JSONText.line(["secrets": uses]))
@@ -57,11 +57,11 @@ package struct SecretUsage: AsyncParsableCommand {
         } else {
             FileHandles.print(uses.map(\.text).joined(separator: "\n"))
         }
-        try reader.end()
+        try reader.throwIfIncomplete()
     }
 }
 
-private struct SecretUse: Encodable {
+private struct SecretUsageSummary: Encodable {
     struct Reading: Encodable {
         let reader: String
         let version: String
@@ -73,17 +73,19 @@ private struct SecretUse: Encodable {
     let arn: String
     let account: String
     let name: String
-    /// Only a day if it is not on record.
+    /// The time of the last read. Only a date if the audit trail has no matching record and the value comes from the
+    /// replicated state.
     let lastRead: String?
-    /// By the state, too, which knows of reads whose records are gone.
+    /// True only if the replicated state shows no recent read either: it also knows of reads whose audit records were
+    /// deleted.
     let unused: Bool
-    /// The newest first.
+    /// Sorted newest first.
     let readings: [Reading]
     let readers: [String]
-    /// Readers who never got the value of now.
+    /// Readers that have not read the current version (AWSCURRENT).
     let behind: [String]
 
-    /// Times are compared as text, since they all have one form.
+    /// Compares times as strings, which is safe because they all have the same format.
     init(_ secret: GetSecretUsage.Secret, _ sums: [GetSecretUsage.Reads], since: String) {
         (arn, account, name) = (secret.arn, secret.account, secret.name)
         readings = sums.sorted { ($0.lastRead, $0.reader, $0.version) > ($1.lastRead, $1.reader, $1.version) }.map {

@@ -12,30 +12,34 @@ internal import Raft
 package import State
 internal import Synchronization
 
-/// Keeps on this node a copy of every other node's chain, and serves its own chain and its copies to them.
+/// Keeps a local copy of every other node's audit chain, and serves this node's own chain and its copies to the other
+/// nodes.
 ///
-/// Holders fetch, so each decides by itself what it stores and how fast. No call waits for anything here. Safe from any thread.
+/// Copying is pull-based, so each holder decides what it stores and how fast. API calls never wait for it. Thread-safe.
 package final class TrailCopier: Sendable {
     struct State {
-        /// What the other nodes said that they have, of those that answered.
-        var holdings: [UInt64: [Holding]] = [:]
-        var asked: (from: ContinuousClock.Instant, until: ContinuousClock.Instant)?
+        /// The holdings that each other node last reported. Nodes that did not answer have no entry.
+        var holdings: [UInt64: [StoredChain]] = [:]
+        /// When the last poll for holdings started and ended.
+        var lastPoll: (from: ContinuousClock.Instant, until: ContinuousClock.Instant)?
         /// The first record of this node's own chain.
         var oldest: UInt64 = 1
-        /// For each node, the last round of copying from it, and whether that round has yet to begin.
+        /// For each node, the latest fetch round, and whether that round is still queued.
         var rounds: [UInt64: (task: Task<Void, Never>, isWaiting: Bool)] = [:]
-        /// The nodes whose own files gave the last batch.
-        var reached: Set<UInt64> = []
-        /// Why the copy of a node's chain cannot be stored.
+        /// The nodes that served the latest fetch of their chain themselves.
+        var reachableNodes: Set<UInt64> = []
+        /// For each node, the reason why the copy of its chain cannot be stored.
         var problems: [UInt64: String] = [:]
         var housekeepingProblem: String?
-        /// Copies that wait for a check, and those in which the last one has found damage.
-        var suspects: Set<ChainID> = []
+        /// Copies that are waiting for verification.
+        var pendingChecks: Set<ChainID> = []
+        /// Copies in which the last verification found damage.
         var damaged: Set<ChainID> = []
         var byteCount = 0
         /// How many of this node's records each holder has confirmed.
         var confirmed: [UInt64: UInt64] = [:]
-        /// The oldest record that is known to wait for its copies, and since when.
+        /// The record count that other nodes have yet to confirm, and since when it has been waiting. Used to measure
+        /// copy lag.
         var waiting: (count: UInt64, since: ContinuousClock.Instant) = (0, .now)
         var tasks: [Task<Void, Never>] = []
         var isClosed = false
@@ -43,7 +47,7 @@ package final class TrailCopier: Sendable {
 
     let member: ClusterMember
     let store: StateStore
-    /// Nil on a node that keeps no trail itself. It holds copies all the same.
+    /// Nil on a node that keeps no trail itself. Such a node still holds copies.
     let trail: Trail?
     let copies: TrailCopies
     let directory: DataDirectory
@@ -51,12 +55,12 @@ package final class TrailCopier: Sendable {
     /// See `reserve-free-bytes`.
     let reserveByteCount: Int
     let logger: Logger
-    let (ownDisk, copyDisk) = (DiskGate(), DiskGate())
-    /// For reading copies: many searches must not keep new records from being stored.
-    let readingDisk = DiskGate()
+    let (ownDisk, copyDisk) = (DiskIOLimiter(), DiskIOLimiter())
+    /// A separate limiter for reading copies, so that heavy searching cannot block the storing of new records.
+    let readingDisk = DiskIOLimiter()
     let state = Mutex(State())
 
-    /// Starts copying. ``close()`` ends it.
+    /// Starts copying. Call ``close()`` to stop.
     package init(
         member: ClusterMember, store: StateStore, trail: Trail?, in directory: DataDirectory, retention: Retention, reserveByteCount: Int,
         logger: Logger
@@ -64,103 +68,104 @@ package final class TrailCopier: Sendable {
         (self.member, self.store, self.trail, self.directory) = (member, store, trail, directory)
         (self.retention, self.reserveByteCount, self.logger) = (retention, reserveByteCount, logger)
         copies = TrailCopies(path: directory.auditCopiesDirectory) { store.keyring.trailKey(of: NodeID($0)) }
-        member.answerCopyQuestions { [weak self] in await self?.answer($0) ?? ByteBuffer() }
+        member.handleAuditCopyQueries { [weak self] in await self?.answer($0) ?? ByteBuffer() }
         state.withLock {
             $0.tasks = [
-                Task { await self.copy() }, Task { await self.survey() }, Task { await self.tidy() }, Task { await self.watchForDamage() },
+                Task { await self.runFetchLoop() }, Task { await self.pollHoldings() }, Task { await self.runHousekeeping() }, Task { await self.watchForDamage() },
             ]
         }
     }
 
-    var own: UInt64 { member.node.id.raw }
-    /// Nodes of earlier releases know none of the questions.
-    var isPossible: Bool { member.node.board.featureLevel >= .v0_9 }
-    /// All that have ever been members.
-    var records: [NodeRecord] { (try? store.nodes()) ?? [] }
+    var ownNodeID: UInt64 { member.node.id.raw }
+    /// Whether the cluster's level supports copying. Nodes of earlier releases do not understand ``CopyRequest``.
+    var isSupported: Bool { member.node.board.featureLevel >= .v0_9 }
+    /// Every node that has ever been a member.
+    var nodeRecords: [NodeRecord] { (try? store.nodes()) ?? [] }
     /// The other members.
-    var peers: [UInt64] { records.filter { $0.state == .active && $0.id.raw != own }.map(\.id.raw) }
+    var peers: [UInt64] { nodeRecords.filter { $0.state == .active && $0.id.raw != ownNodeID }.map(\.id.raw) }
 
     func anchor(of node: UInt64) throws -> ChainHead { try store.auditAnchor(of: NodeID(node)).head }
 
-    /// After the last record. A holder gets it if one fetches within a second.
+    /// Stops copying; call it after the last record is written. Gives the other nodes one second to fetch the remaining
+    /// records.
     func close() async {
         let tasks = state.withLock { state in
             state.isClosed = true
             return state.tasks + state.rounds.values.map(\.task)
         }
         for task in tasks { task.cancel() }
-        guard isPossible, uncopiedCount > 0 else { return }
+        guard isSupported, uncopiedCount > 0 else { return }
         await withTaskGroup { group in
-            for peer in peers { group.addTask { let _: Bool? = try? await self.ask(peer, .catchUp(leaving: self.own), seconds: 1) } }
+            for peer in peers { group.addTask { let _: Bool? = try? await self.sendAndDecode(peer, .catchUp(leaving: self.ownNodeID), seconds: 1) } }
         }
     }
 
-    // MARK: Who has what
+    // MARK: Holdings
 
-    /// As last heard, with this node's own.
-    var holdings: [Holding] { ownHoldings + state.withLock { $0.holdings.values.flatMap { $0 } } }
+    /// The last reported holdings of the other nodes, plus this node's own.
+    var holdings: [StoredChain] { ownHoldings + state.withLock { $0.holdings.values.flatMap { $0 } } }
 
-    var ownHoldings: [Holding] {
-        let original = trail.map { trail in Holding(ChainID(node: own), holder: own, first: state.withLock { $0.oldest }, head: trail.head) }
-        return copies.holdings(on: own) + [original].compactMap { $0 }.filter { $0.head.count > 0 }
+    var ownHoldings: [StoredChain] {
+        let original = trail.map { trail in StoredChain(ChainID(node: ownNodeID), holder: ownNodeID, first: state.withLock { $0.oldest }, head: trail.head) }
+        return copies.holdings(on: ownNodeID) + [original].compactMap { $0 }.filter { $0.head.count > 0 }
     }
 
-    /// Asks all members, unless that was done so short a time ago.
+    /// Polls all members for their holdings, unless the last poll ended less than `age` ago.
     @discardableResult
-    func askHoldings(unlessWithin age: Swift.Duration = .zero) async -> [Holding] {
+    func refreshHoldings(unlessWithin age: Swift.Duration = .zero) async -> [StoredChain] {
         let start = ContinuousClock.now
-        guard isPossible, age == .zero || state.withLock({ $0.asked.map { start - $0.until >= age } ?? true }) else { return holdings }
-        let answers = await withTaskGroup(of: (UInt64, [Holding]?).self) { group in
-            for node in peers + [own] { group.addTask { (node, try? await self.ask(node, .holdings)) } }
-            return await group.reduce(into: [UInt64: [Holding]]()) { $0[$1.0] = $1.0 == own ? nil : $1.1 }
+        guard isSupported, age == .zero || state.withLock({ $0.lastPoll.map { start - $0.until >= age } ?? true }) else { return holdings }
+        let answers = await withTaskGroup(of: (UInt64, [StoredChain]?).self) { group in
+            for node in peers + [ownNodeID] { group.addTask { (node, try? await self.sendAndDecode(node, .holdings)) } }
+            return await group.reduce(into: [UInt64: [StoredChain]]()) { $0[$1.0] = $1.0 == ownNodeID ? nil : $1.1 }
         }
-        state.withLock { if $0.asked?.from ?? start <= start { ($0.holdings, $0.asked) = (answers, (start, .now)) } }
+        state.withLock { if $0.lastPoll?.from ?? start <= start { ($0.holdings, $0.lastPoll) = (answers, (start, .now)) } }
         return holdings
     }
 
-    private func survey() async {
-        repeat { await askHoldings(unlessWithin: .seconds(4)) } while (try? await Task.sleep(for: .seconds(1))) != nil
+    private func pollHoldings() async {
+        repeat { await refreshHoldings(unlessWithin: .seconds(4)) } while (try? await Task.sleep(for: .seconds(1))) != nil
     }
 
-    // MARK: Questions
+    // MARK: Requests
 
-    /// Also for this node itself.
-    func ask<Value: Codable>(_ node: UInt64, _ question: CopyQuestion, seconds: Int64? = nil) async throws -> Value {
-        try CopyAnswer.decode(try await send(question, to: node, seconds: seconds)).value
+    /// Sends a request and decodes the answer. `node` may be this node.
+    func sendAndDecode<Value: Codable>(_ node: UInt64, _ copyRequest: CopyRequest, seconds: Int64? = nil) async throws -> Value {
+        try CopyAnswer.decode(try await send(copyRequest, to: node, seconds: seconds)).value
     }
 
-    func send(_ question: CopyQuestion, to node: UInt64, seconds: Int64? = nil) async throws -> ByteBuffer {
-        if node == own { return await answer(question) }
-        let body = ByteBuffer(bytes: try JSONEncoder().encode(question))
-        guard isPossible, let answer = try? await member.askAboutCopies(NodeID(node), body, seconds: seconds ?? question.patienceSeconds) else {
-            throw Silence()
+    func send(_ copyRequest: CopyRequest, to node: UInt64, seconds: Int64? = nil) async throws -> ByteBuffer {
+        if node == ownNodeID { return await answer(copyRequest) }
+        let body = ByteBuffer(bytes: try JSONEncoder().encode(copyRequest))
+        guard isSupported, let answer = try? await member.queryAuditCopies(NodeID(node), body, seconds: seconds ?? copyRequest.timeoutSeconds) else {
+            throw NodeUnreachable()
         }
         return answer
     }
 
     private func answer(_ body: ByteBuffer) async -> ByteBuffer {
-        guard let question = try? JSONDecoder().decode(CopyQuestion.self, from: Data(body.readableBytesView)) else {
-            return CopyAnswer.encode(TrailAnswer<Bool>(error: "its release does not know this question"))
+        guard let copyRequest = try? JSONDecoder().decode(CopyRequest.self, from: Data(body.readableBytesView)) else {
+            return CopyAnswer.encode(TrailAnswer<Bool>(error: "its release does not support this request"))
         }
-        return await answer(question)
+        return await answer(copyRequest)
     }
 
-    private func answer(_ question: CopyQuestion) async -> ByteBuffer {
+    private func answer(_ copyRequest: CopyRequest) async -> ByteBuffer {
         func encoded(_ value: some Codable, bytes: [UInt8] = []) -> ByteBuffer { CopyAnswer.encode(TrailAnswer(value: value), bytes: bytes) }
         func checked(_ step: some ReadingStep, of chain: ChainID) -> ByteBuffer {
-            if step.hasDamage == true { suspect(chain) }
+            if step.hasDamage == true { scheduleCheck(chain) }
             return encoded(step)
         }
         do {
-            switch question {
+            switch copyRequest {
             case .holdings:
-                if let oldest = try? await read(ChainID(node: own), { try $0.oldest() }) { state.withLock { $0.oldest = oldest } }
+                if let oldest = try? await read(ChainID(node: ownNodeID), { try $0.oldest() }) { state.withLock { $0.oldest = oldest } }
                 return encoded(ownHoldings)
             case .batch(let chain, let position, let holder):
                 let batch = try await read(chain) { try $0.batch(after: position) }
-                if chain == ChainID(node: own) { state.withLock { $0.confirmed[holder] = batch.diverges ? 0 : position.head.count } }
+                if chain == ChainID(node: ownNodeID) { state.withLock { $0.confirmed[holder] = batch.diverges ? 0 : position.head.count } }
                 return encoded(batch, bytes: batch.bytes)
-            case .head(let chain, let record): return encoded(KnownHead(head: try await read(chain) { try $0.head(at: record) }))
+            case .head(let chain, let record): return encoded(ChainHeadAnswer(head: try await read(chain) { try $0.head(at: record) }))
             case .read(let chain, let last, .search(let query, let start, let limit)):
                 return checked(try await read(chain) { try $0.ending(at: last).search(query, from: start, limit: limit) }, of: chain)
             case .read(let chain, let last, .tally(let subject, let query, let start)):
@@ -183,18 +188,20 @@ package final class TrailCopier: Sendable {
 
     /// Reads this node's files of a chain.
     func read<Value: Sendable>(_ chain: ChainID, _ body: @escaping @Sendable (ChainReader) throws -> Value) async throws -> Value {
-        guard chain == ChainID(node: own) else {
+        guard chain == ChainID(node: ownNodeID) else {
             let copy = try copy(of: chain)
             return try await readingDisk.run { try body(copy.reader) }
         }
-        // A trail that was never used here says nothing of the records that this node had before its files were lost.
-        guard let trail, trail.head.count > 0 else { throw TrailQuestion.noTrail }
+        // An empty trail must not answer: it says nothing about the records that this node had before its files were
+        // lost.
+        guard let trail, trail.head.count > 0 else { throw TrailRequest.noTrail }
         return try await ownDisk.run { try body(trail.reader) }
     }
 }
 
 extension Keyring {
-    /// For one node's chain alone. It is derived as that of session tokens is, from a key that no rotation replaces.
+    /// Returns the HMAC key for one node's chain. Like the session token key, it is derived from a key that is never
+    /// rotated.
     func trailKey(of node: NodeID) -> HMACKey {
         let purpose = SecretBytes(copying: "AuditTrail".utf8.span.bytes)
         let derived = fingerprint(purpose, account: "", name: "\(node)", versionID: "conclave/audit-trail/1", kind: .binary).bytes

@@ -6,21 +6,21 @@ internal import CommandLine
 internal import Crypto
 internal import Processes
 
-/// Puts records into S3 as JSON lines with gzip: `REGION/2026/01/31/node-1-FIRST-LAST-HASH.jsonl.gz`.
+/// Uploads records to S3 as gzipped JSON lines: `REGION/2026/01/31/node-1-FIRST-LAST-HASH.jsonl.gz`.
 ///
-/// The name has the numbers of the records and the keyed hash of the last one. So an object is only ever replaced by the same content, whatever a
-/// retry, a restored cluster or another cluster writes under the prefix.
+/// The name contains the record numbers and the keyed hash of the last record. An object can therefore only be
+/// overwritten with identical content, whatever a retry, a restored cluster or another cluster writes under the prefix.
 struct ArchiveSink: AuditSink {
     let name = "archive"
     let setting = "audit-archive-url"
-    /// Each object costs a request.
+    /// Uses large, infrequent batches, because each object costs a request.
     let batching = Batching(countMax: 5_000, pause: .seconds(60))
     let folder: S3Folder
 
     func deliver(_ events: [CloudTrailEvent], region: String) async throws {
         var rest = events[...]
         while let first = rest.first {
-            let (name, content, count) = try await blocking { [rest] in
+            let (name, content, count) = try await runBlocking { [rest] in
                 let day = first.time.prefix(10)
                 let events = rest.prefix { $0.time.hasPrefix(day) }
                 let last = (events.last ?? first).entry.head
@@ -31,8 +31,9 @@ struct ArchiveSink: AuditSink {
             }
             do {
                 try await folder.put(name + ".jsonl.gz", content, type: "application/gzip")
-            } catch let refusal as ClientFailure where !refusal.mayPass {
-                // A write-once store refuses the name if an earlier try has stored the object, and its answer was lost.
+            } catch let refusal as ClientFailure where !refusal.isRetryable {
+                // A write-once store rejects the name if an earlier attempt stored the object but its response was
+                // lost.
                 let other = "\(name)-retry-\(UInt32.random(in: .min ... .max)).jsonl.gz"
                 do { try await folder.put(other, content, type: "application/gzip") } catch { throw refusal }
             }
@@ -42,19 +43,19 @@ struct ArchiveSink: AuditSink {
 
     private static func gzip(_ plain: [UInt8]) throws -> [UInt8] {
         let noMemory = CommandFailure(description: "there is no memory to compress the records")
-        // zlib keeps the address of the stream.
+        // Allocated on the heap because zlib keeps a pointer to the stream.
         let stream = UnsafeMutablePointer<z_stream>.allocate(capacity: 1)
         defer { stream.deallocate() }
         stream.initialize(to: z_stream())
-        // 16 more window bits ask for gzip's header (zlib.h, deflateInit2).
+        // Adding 16 to the window bits selects the gzip header (zlib.h, deflateInit2).
         guard deflateInit2_(stream, Z_BEST_SPEED, Z_DEFLATED, 15 + 16, 8, Z_DEFAULT_STRATEGY, ZLIB_VERSION, CInt(MemoryLayout<z_stream>.size)) == Z_OK
         else { throw noMemory }
         defer { deflateEnd(stream) }
-        let room = Int(deflateBound(stream, uLong(plain.count)))
-        return try [UInt8](unsafeUninitializedCapacity: room) { output, count in
+        let capacity = Int(deflateBound(stream, uLong(plain.count)))
+        return try [UInt8](unsafeUninitializedCapacity: capacity) { output, count in
             try plain.withUnsafeBufferPointer { input in
                 (stream.pointee.next_in, stream.pointee.avail_in) = (UnsafeMutablePointer(mutating: input.baseAddress), uInt(input.count))
-                (stream.pointee.next_out, stream.pointee.avail_out) = (output.baseAddress, uInt(room))
+                (stream.pointee.next_out, stream.pointee.avail_out) = (output.baseAddress, uInt(capacity))
                 guard deflate(stream, Z_FINISH) == Z_STREAM_END else { throw noMemory }
             }
             count = Int(stream.pointee.total_out)

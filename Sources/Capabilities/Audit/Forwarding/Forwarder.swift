@@ -6,65 +6,67 @@ internal import Operator
 internal import Processes
 internal import Synchronization
 
-/// Where records go besides the node's disk.
+/// An external destination to which audit records are forwarded.
 protocol AuditSink: Sendable {
-    /// In metrics, and in the name of the file with its position.
+    /// Identifies the sink in metrics and in the name of its position file.
     var name: String { get }
-    /// The setting that names it.
+    /// The name of the setting that configures this sink.
     var setting: String { get }
     var batching: Batching { get }
 
-    /// Returns when the other side has them.
+    /// Returns once the receiver has the events.
     func deliver(_ events: [CloudTrailEvent], region: String) async throws
 }
 
-/// How a sink likes its records.
+/// How a sink wants its records batched.
 struct Batching {
-    /// As they come.
-    static let prompt = Batching(countMax: 500, pause: .zero)
+    /// Delivers records as soon as they are written.
+    static let immediate = Batching(countMax: 500, pause: .zero)
 
     let countMax: Int
-    /// Between two deliveries, unless a whole batch waits.
+    /// The delay between two deliveries, unless a full batch is waiting.
     let pause: Swift.Duration
 }
 
-/// Brings a node's records to a sink: in order, each at least once. It reads them from the files, so no call waits for it.
+/// Forwards a node's records to a sink, in order and at least once. It reads them from the trail's files, so API calls
+/// never wait for it.
 final class Forwarder: Sendable {
-    private static let restSecondsMax = 30
-    /// How long records may wait without progress before that needs attention.
-    private static let patience = Swift.Duration.seconds(15)
+    private static let backoffSecondsMax = 30
+    /// How long records may wait without progress before a finding is raised.
+    private static let stallThreshold = Swift.Duration.seconds(15)
 
     let sink: any AuditSink
     private let trail: Trail
     private let positionFile: String
     private let position: Atomic<UInt64>
-    /// Since when the first waiting record is being sent, and what came of the last try.
+    /// When delivery of the oldest pending record started, and the error of the last attempt.
     private let attempt = Mutex<(since: ContinuousClock.Instant, error: String?)?>(nil)
     private let isStopping = Atomic(false)
 
     /// The first record that the sink has not confirmed.
     var next: UInt64 { position.load(ordering: .relaxed) }
 
-    /// Why records have not been taken for a while; nil if they are.
-    var obstacle: String? {
-        guard let (since, error) = attempt.withLock({ $0 }), .now - since > Self.patience else { return nil }
+    /// The reason why delivery has stalled; nil if it has not.
+    var stallReason: String? {
+        guard let (since, error) = attempt.withLock({ $0 }), .now - since > Self.stallThreshold else { return nil }
         return error ?? "the receiver does not answer"
     }
 
-    /// Whether records only wait for the end of a pause, or are on their way to a sink that has one and works.
-    var isGathering: Bool { sink.batching.pause > .zero && next <= trail.head.count && attempt.withLock { $0?.error == nil } }
+    /// Whether a sink with a batching pause has pending records and no error, so they are only waiting for the pause or
+    /// are in flight.
+    var hasPendingBatch: Bool { sink.batching.pause > .zero && next <= trail.head.count && attempt.withLock { $0?.error == nil } }
 
-    /// The node stops, perhaps for ever: no record waits for a pause any more.
-    func hurry() { isStopping.store(true, ordering: .relaxed) }
+    /// Skips the batching pause from now on. Called when the node stops, since it may never start again.
+    func flushForShutdown() { isStopping.store(true, ordering: .relaxed) }
 
     init(to sink: any AuditSink, from trail: Trail, in directory: DataDirectory) {
         (self.sink, self.trail) = (sink, trail)
         let file = "\(directory.auditDirectory)/forwarded-\(sink.name)"
         positionFile = file
-        // Without a position that this node has written, everything is sent again.
+        // If the position file is missing or not signed by this node, all records are sent again.
         let text = (try? TextFile.read(file)) ?? ""
         let kept = UInt64(text.prefix { $0 != " " }) ?? 1
-        position = Atomic(text == Self.line(kept, sink, trail) ? min(kept, trail.opening.count + 1) : 1)
+        position = Atomic(text == Self.line(kept, sink, trail) ? min(kept, trail.atStartup.count + 1) : 1)
     }
 
     private static func line(_ position: UInt64, _ sink: any AuditSink, _ trail: Trail) -> String {
@@ -73,7 +75,7 @@ final class Forwarder: Sendable {
 
     func run(node: UInt64, region: String, logger: Logger) async {
         let batching = sink.batching
-        var (restSeconds, limit, pauseEnd) = (1, batching.countMax, ContinuousClock.now)
+        var (backoffSeconds, limit, pauseEnd) = (1, batching.countMax, ContinuousClock.now)
         repeat {
             let waiting = trail.head.count + 1 - min(trail.head.count + 1, next)
             guard waiting > 0, .now >= pauseEnd || waiting >= batching.countMax || isStopping.load(ordering: .relaxed) else { continue }
@@ -82,40 +84,42 @@ final class Forwarder: Sendable {
                     limit = min(limit + limit / 16 + 1, batching.countMax)
                 }
                 pauseEnd = .now + batching.pause
-                if restSeconds > 1 { logger.notice("the audit trail is forwarded again", metadata: ["to": "\(sink.name)"]) }
-                restSeconds = 1
+                if backoffSeconds > 1 { logger.notice("the audit trail is forwarded again", metadata: ["to": "\(sink.name)"]) }
+                backoffSeconds = 1
             } catch {
                 attempt.withLock { $0?.error = "\(error)" }
                 pauseEnd = .now
-                if restSeconds == 1, !Task.isCancelled {
+                if backoffSeconds == 1, !Task.isCancelled {
                     logger.warning(
                         "the audit trail cannot be forwarded; its records are kept", metadata: ["to": "\(sink.name)", "error": "\(error)"])
                 }
-                // The batch may be too large for the other side.
+                // The batch may be too large for the receiver.
                 limit = max(limit / 2, 1)
-                restSeconds = min(2 * restSeconds, Self.restSecondsMax)
+                backoffSeconds = min(2 * backoffSeconds, Self.backoffSecondsMax)
             }
-        } while (try? await Task.sleep(for: .seconds(restSeconds))) != nil
+        } while (try? await Task.sleep(for: .seconds(backoffSeconds))) != nil
     }
 
-    /// - Returns: Whether there are more.
+    /// - Returns: Whether more records are waiting.
     private func forward(_ limit: Int, node: UInt64, region: String) async throws -> Bool {
         attempt.withLock { $0 = $0 ?? (.now, nil) }
-        let (events, page) = try await blocking { [self] in try read(limit, node: node, region: region) }
+        let (events, page) = try await runBlocking { [self] in try read(limit, node: node, region: region) }
         if !events.isEmpty { try await sink.deliver(events, region: region) }
         if next + UInt64(events.count) < page.next {
-            trail.note(AuditFields(.act, "AuditRecordsNotForwarded", ["to": sink.name, "among": "\(next) to \(page.next - 1)"]).with(.failed))
+            trail.recordEvent(AuditFields(.act, "AuditRecordsNotForwarded", ["to": sink.name, "among": "\(next) to \(page.next - 1)"]).with(.failed))
         }
         position.store(page.next, ordering: .relaxed)
         attempt.withLock { $0 = nil }
-        // A full disk must not hold up what makes room. At worst some records are sent twice.
-        try? await blocking { [self] in try TextFile.write(Self.line(page.next, sink, trail), to: positionFile) }
+        // Ignore write errors: a full disk must not stop forwarding, which lets old records be deleted. At worst some
+        // records are sent twice.
+        try? await runBlocking { [self] in try TextFile.write(Self.line(page.next, sink, trail), to: positionFile) }
         return !page.isLast
     }
 
-    /// A page has a limit in bytes, so a large batch takes several, and the number of pages bounds the memory.
+    /// Reads one batch. Pages are limited in bytes, so a large batch takes several; capping the page count bounds
+    /// memory use.
     private func read(_ limit: Int, node: UInt64, region: String) throws -> (events: [CloudTrailEvent], last: AuditPage) {
-        var (events, start, pagesLeft) = ([CloudTrailEvent](), next, limit / Batching.prompt.countMax)
+        var (events, start, pagesLeft) = ([CloudTrailEvent](), next, limit / Batching.immediate.countMax)
         while true {
             let page = try trail.search(AuditQuery(), from: start, limit: limit - events.count)
             events += try page.entries(of: node).map { CloudTrailEvent($0, region: region) }

@@ -2,11 +2,11 @@ internal import AWSClient
 internal import CommandLine
 internal import NIOCore
 
-/// Posts JSON lines: each record, and behind it the events that EventBridge would get for it.
+/// Posts JSON lines: each record, followed by the events that EventBridge would get for it.
 struct HTTPSink: AuditSink {
     let name = "sink"
     let setting = "audit-sink"
-    let batching = Batching.prompt
+    let batching = Batching.immediate
     let url: HTTPSURL
     let tls: ClientTLS
     let authorizationFile: String?
@@ -24,7 +24,7 @@ struct HTTPSink: AuditSink {
         if let authorizationFile { headers.append(("authorization", try Self.authorization(in: authorizationFile))) }
         let connection = try await HTTPSConnection.open(url.endpoint, tls: tls)
         let lines = events.flatMap { [$0.json] + $0.bridgeEvents }.map(\.asOneLine)
-        // A failure closes the connection.
+        // If the request fails, the connection closes itself.
         let answer = try await connection.post(url.target, headers: headers, body: ByteBuffer(string: lines.joined(separator: "\n") + "\n"))
         await connection.close()
         guard (200..<300).contains(answer.status) else { throw CommandFailure(description: "it answers with status \(answer.status)") }

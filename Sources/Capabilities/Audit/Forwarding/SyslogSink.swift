@@ -8,24 +8,25 @@ internal import NIOPosix
 internal import Synchronization
 internal import TLS
 
-/// Syslog (RFC 5424) over TLS (RFC 5425).
+/// Sends syslog (RFC 5424) over TLS (RFC 5425).
 ///
-/// Syslog confirms nothing. But a receiver closes its side when it has read the sender's close_notify (RFC 5425, section 4.4), and so all before it.
-/// So each batch has a connection of its own, and counts as received if the other side closes in answer to the node: not before, and not long after.
-/// A proxy without a server behind it closes at once, or when it has retried for some seconds. That is evidence, and no guarantee.
+/// Syslog has no acknowledgements. However, a receiver closes its side once it has read the sender's close_notify (RFC
+/// 5425, section 4.4), and therefore everything before it. Each batch uses its own connection, and counts as delivered
+/// if the receiver closes in response to the node: not earlier, and not much later. A proxy without a backend closes
+/// immediately, or after retrying for some seconds. This is a heuristic, not a guarantee.
 final class SyslogSink: AuditSink {
-    private static let patience = TimeAmount.seconds(20)
-    /// How long the node stays connected behind a batch, to see whether the other side closes first.
+    private static let timeout = TimeAmount.seconds(20)
+    /// How long the node stays connected after a batch, to see whether the receiver closes first.
     private static let pause = TimeAmount.milliseconds(500)
-    /// Batches within this time after a pause that went well have none, so that a busy node keeps up.
+    /// Batches within this time after a successful pause skip the pause, so that a busy node keeps up.
     private static let pauseInterval = TimeAmount.seconds(1)
-    private static let answerTime = TimeAmount.seconds(2)
+    private static let closeTimeout = TimeAmount.seconds(2)
     /// Facility 13 (log audit), severity 6 (informational).
     private static let priority = 13 * 8 + 6
 
     let name = "syslog"
     let setting = "audit-syslog"
-    let batching = Batching.prompt
+    let batching = Batching.immediate
     private let address: NodeAddress
     private let tls: ClientTLS
     private let nextPause = Mutex(NIODeadline.distantPast)
@@ -33,7 +34,7 @@ final class SyslogSink: AuditSink {
     init(address: NodeAddress, tls: ClientTLS) { (self.address, self.tls) = (address, tls) }
 
     func deliver(_ events: [CloudTrailEvent], region: String) async throws {
-        // Each region has a node 1.
+        // The host name includes the region, because node IDs repeat across regions.
         let text = events.map {
             "<\(Self.priority)>1 \($0.time) node-\($0.entry.node).\(region) conclave - \($0.name.prefix(32)) - \($0.json.asOneLine)"
         }
@@ -45,10 +46,11 @@ final class SyslogSink: AuditSink {
         nextPause.withLock { $0 = pauses ? .now() + Self.pauseInterval : due }
     }
 
-    /// A server that refuses the node's certificate may just hang up, so each failure of an established connection can mean that.
+    /// Adds advice to an error. A server that rejects the node's certificate may just disconnect, so any failure after
+    /// connecting can have that cause.
     private func explained(_ error: any Error) -> ClientFailure {
         let reason = ClientFailure.reason(error, advice: tls.advice)
-        if error is NIOConnectionError || ClientFailure.distrust(in: error) != nil { return ClientFailure(reason) }
+        if error is NIOConnectionError || ClientFailure.certificateError(in: error) != nil { return ClientFailure(reason) }
         let advice = tls.identity == nil ? "set audit-certificate-file and audit-key-file" : "check that it accepts audit-certificate-file"
         return ClientFailure("\(reason); if the server asks for a client certificate, \(advice)")
     }
@@ -57,8 +59,8 @@ final class SyslogSink: AuditSink {
         let connecting = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connect(host: address.host, port: Int(address.port))
         try await connecting.flatMap { [address] channel in
             let done = channel.eventLoop.makePromise(of: Void.self)
-            let deadline = channel.eventLoop.scheduleTask(in: Self.patience) { done.fail(NoAnswerInTime()) }
-            let closing = ClosingHandler(done, answerTime: Self.answerTime)
+            let deadline = channel.eventLoop.scheduleTask(in: Self.timeout) { done.fail(ResponseTimeoutError()) }
+            let closing = ClosingHandler(done, closeTimeout: Self.closeTimeout)
             do {
                 try channel.pipeline.syncOperations.addHandler(closing)
                 try channel.pipeline.syncOperations.addHandler(
@@ -76,16 +78,16 @@ final class SyslogSink: AuditSink {
     }
 }
 
-/// Tells how and when the other side ends the connection. One that leaves bytes unread resets it.
+/// Reports how and when the receiver closes the connection. A receiver that leaves bytes unread resets it.
 private final class ClosingHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
     private let done: EventLoopPromise<Void>
-    private let answerTime: TimeAmount
-    /// When the node's close_notify had left.
+    private let closeTimeout: TimeAmount
+    /// When the node's close_notify was sent.
     private var closedAt: NIODeadline?
 
-    init(_ done: EventLoopPromise<Void>, answerTime: TimeAmount) { (self.done, self.answerTime) = (done, answerTime) }
+    init(_ done: EventLoopPromise<Void>, closeTimeout: TimeAmount) { (self.done, self.closeTimeout) = (done, closeTimeout) }
 
     func close(_ channel: any Channel, after sending: Result<Void, any Error>) {
         if case .failure(let error) = sending { return done.fail(error) }
@@ -95,16 +97,16 @@ private final class ClosingHandler: ChannelInboundHandler {
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        if event as? ChannelEvent == .inputClosed { ended() }
+        if event as? ChannelEvent == .inputClosed { handlePeerClose() }
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         // Many receivers close without a close_notify of their own.
-        if (error as? TLSError)?.code == .truncated { ended() } else { done.fail(error) }
+        if (error as? TLSError)?.code == .truncated { handlePeerClose() } else { done.fail(error) }
     }
 
-    private func ended() {
-        if let closedAt, .now() - closedAt <= answerTime { return done.succeed() }
+    private func handlePeerClose() {
+        if let closedAt, .now() - closedAt <= closeTimeout { return done.succeed() }
         let when = closedAt == nil ? "before the node did" : "seconds after the node did"
         done.fail(CommandFailure(description: "it closed the connection \(when); if it is a proxy, check the server behind it"))
     }

@@ -5,7 +5,7 @@ internal import Operator
 extension AuditCommands {
     struct On: ParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "on", abstract: "Make every node put its calls on record, without a restart.",
+            commandName: "on", abstract: "Make every node record its calls in the audit trail, without a restart.",
             discussion: """
                 Run it on any node. A node with its own setting 'audit' keeps that setting, and the command names the node.
 
@@ -36,8 +36,8 @@ extension AuditCommands {
 
 extension RunningNode {
     fileprivate func switchAudit(isOn: Bool) throws {
-        _ = try ask(SwitchRequest.set(isOn: isOn))
-        let json = try ask(SwitchRequest.wait)
+        _ = try sendRequest(SwitchRequest.set(isOn: isOn))
+        let json = try sendRequest(SwitchRequest.wait)
         let report = try JSONText.value(SwitchReport.self, from: json)
         if format == .json { FileHandles.print(json) } else { FileHandles.print(report.text) }
         guard report.on == isOn else { throw CommandFailure(description: "somebody has switched the audit trail back meanwhile") }
@@ -55,7 +55,7 @@ extension SwitchReport {
         case .follows: nil
         case .ownSetting where member.recording == on: "Node \(member.node) has its own setting 'audit: \(on)', and does not follow this switch."
         case .ownSetting:
-            "Node \(member.node) \(on ? "records nothing" : "goes on recording"): its own setting 'audit: \(!on)' wins. "
+            "Node \(member.node) \(on ? "records nothing" : "keeps recording"): its own setting 'audit: \(!on)' wins. "
                 + "Remove that setting or CONCLAVE_AUDIT, and restart the node."
         case .unconfirmed where on: "Node \(member.node) has not confirmed. Unless it has 'audit: false', it records every call that it answers."
         case .unconfirmed: "Node \(member.node) has not confirmed. Unless it has 'audit: true', it stops recording when it has caught up."

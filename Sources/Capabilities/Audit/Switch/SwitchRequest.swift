@@ -6,14 +6,15 @@ internal import Operator
 internal import Raft
 internal import State
 
-/// The two steps of `conclave audit on` and `off`. The first is on record before the second makes any node stop.
+/// The two steps of `conclave audit on` and `off`. The first is audited before the second makes any node stop
+/// recording.
 enum SwitchRequest: AdminRequest {
     case set(isOn: Bool)
-    /// Waits until the nodes follow. The body is a ``SwitchReport``.
+    /// Waits until the nodes have applied the switch. The answer's body is a ``SwitchReport``.
     case wait
 
     static var envelope: String? { "auditSwitch" }
-    var patienceSeconds: Int { 60 }
+    var timeoutSeconds: Int { 60 }
 
     var auditFields: AuditFields? {
         switch self {
@@ -23,11 +24,11 @@ enum SwitchRequest: AdminRequest {
     }
 }
 
-/// What has come of a change of the switch.
+/// Reports how each node has responded to a change of the audit switch.
 struct SwitchReport: Codable, Sendable {
-    enum Standing: String, Codable {
+    enum FollowState: String, Codable {
         case follows
-        /// The node's own `audit` wins.
+        /// The node's own `audit` setting overrides the switch.
         case ownSetting = "own_setting"
         /// The node did not answer, or has not caught up.
         case unconfirmed
@@ -35,7 +36,7 @@ struct SwitchReport: Codable, Sendable {
 
     struct Member: Codable {
         let node: UInt64
-        let state: Standing
+        let state: FollowState
         /// Nil for a node that has not confirmed.
         let recording: Bool?
     }
@@ -62,29 +63,31 @@ struct SwitchHandler: Sendable {
         let author = "\(LocalCaller.current?.name ?? "an operator") on node \(node.member.node.id)"
         let outcome = try await node.member.change(.switchAudit(SwitchAudit(isOn: isOn, by: author)))
         if case .failed(let failure) = outcome { throw CommandFailure(description: "the audit trail was not switched: \(failure); try again") }
-        // So that this request goes on record.
-        if isOn, let recording = node.trail?.recording { await follower?.hurry { recording.isOn } }
+        // Wait until this node is recording, so that this request itself is audited.
+        if isOn, let recording = node.trail?.recording { await follower?.poll { recording.isOn } }
     }
 
-    /// A node that does not confirm "on" records all the same once its lease is over.
+    /// Waits for all nodes to confirm. A node that does not confirm "on" starts recording anyway once its lease
+    /// expires.
     private func wait() async throws -> SwitchReport {
         guard let position = try node.store.auditSwitch() else { throw CommandFailure(description: "the audit trail was never switched") }
-        let deadline = ContinuousClock.now + .seconds(position.isOn ? Recording.leaseSeconds + 1 : 3)
-        follower?.look()
+        let deadline = ContinuousClock.now + .seconds(position.isOn ? RecordingState.leaseSeconds + 1 : 3)
+        follower?.triggerCheck()
         while true {
-            let statuses = try await node.member.look().all
+            let statuses = try await node.member.refreshView().all
             let members = try node.store.nodes().filter { $0.state == .active }.map { record in
                 SwitchReport.Member(record.id.raw, statuses.first { $0.id == record.id.raw }, following: position)
             }
             let isConfirmed = !members.contains { $0.state == .unconfirmed }
-            if isConfirmed, position.isOn { try await waitForEndOfFinding() }
+            if isConfirmed, position.isOn { try await waitForFindingToClear() }
             if isConfirmed || .now > deadline { return SwitchReport(on: position.isOn, nodes: members) }
             try await Task.sleep(for: .milliseconds(100))
         }
     }
 
-    /// Each node renews its findings every two seconds. Until then `conclave status` would contradict the command.
-    private func waitForEndOfFinding() async throws {
+    /// Waits for the finding `audit-off` to clear. Nodes refresh findings every two seconds; until then `conclave
+    /// status` would contradict the command.
+    private func waitForFindingToClear() async throws {
         let deadline = ContinuousClock.now + .seconds(3)
         while .now < deadline, (try? await node.statusReport())?.findings.contains(where: { $0.code == "audit-off" }) == true {
             try await Task.sleep(for: .milliseconds(100))

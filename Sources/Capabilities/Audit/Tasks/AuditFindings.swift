@@ -3,7 +3,7 @@ internal import Node
 internal import Operator
 internal import State
 
-/// What needs attention about one node's trail. docs/run/status.md lists the codes.
+/// Builds the findings about one node's audit trail. docs/run/status.md lists the codes.
 struct AuditFindings {
     let node: NodeContext
     let forwarders: [Forwarder]
@@ -49,11 +49,11 @@ struct AuditFindings {
     }
 
     private func notForwarded(_ forwarder: Forwarder) -> Finding? {
-        guard let obstacle = forwarder.obstacle else { return nil }
+        guard let reason = forwarder.stallReason else { return nil }
         let setting = forwarder.sink.setting
         return Finding(
             "audit-not-forwarded", .warning, subject: "\(forwarder.sink.name) of \(name)",
-            text: "The node cannot forward its audit trail: \(obstacle). It keeps the records, which fill its disk in the end.",
+            text: "The node cannot forward its audit trail: \(reason). It keeps the records, which fill its disk in the end.",
             advice: "Fix the receiver that the setting '\(setting)' of \(name) names, or correct the setting. The node retries by itself.")
     }
 }

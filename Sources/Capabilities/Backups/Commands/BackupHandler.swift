@@ -7,7 +7,7 @@ internal import Seals
 internal import State
 internal import Telemetry
 
-/// Answers what `conclave operator snapshot` asks of a running node. Safe from any thread.
+/// Handles the requests that `conclave operator snapshot` sends to a running node. Thread-safe.
 struct BackupHandler: Sendable {
     typealias Answer = AdminHandler.Answer
 
@@ -32,8 +32,9 @@ struct BackupHandler: Sendable {
             let now = WallClock.now
             let proof: SharedSnapshots.Proof
             let record = try snapshots.store.backups()
-            do { proof = try await snapshots.prove(record) } catch {
-                // The cluster remembers a snapshot that cannot be restored, but not a node that cannot reach the snapshot.
+            do { proof = try await snapshots.testRestore(record) } catch {
+                // Record the failure cluster-wide only if the snapshot cannot be restored, not if this node merely
+                // cannot reach it.
                 if !(error is CancellationError), record.saves.doneAt != nil, (try? await snapshots.check(record)) != nil {
                     try? await change(.failed(.proof, on: member.node.id, error), at: now)
                 }
@@ -51,7 +52,7 @@ struct BackupHandler: Sendable {
             var mutation = try Mutation(decoding: [UInt8](encoded).span.bytes, schema: snapshots.store.schema)
             mutation.origin = nil
             let outcome = try await member.handle.submit(mutation)
-            OpenRecord.current?.add { if case .failed = outcome { $0 = $0.with(.failed) } else { $0.add(outcome, of: mutation.command) } }
+            AuditRecordBuilder.current?.add { if case .failed = outcome { $0 = $0.with(.failed) } else { $0.add(outcome, of: mutation.command) } }
             return Answer(body: SecretBytes(copying: outcome.encode().span.bytes))
         }
     }

@@ -3,21 +3,22 @@ internal import FoundationEssentials
 internal import Operator
 internal import State
 
-/// What `conclave operator snapshot` asks of a running node about the cluster's backups.
+/// A request from `conclave operator snapshot` to a running node about the cluster's backups.
 enum BackupRequest: AdminRequest {
-    /// The body is a ``BackupStatus``.
+    /// The answer's body is a ``BackupStatus``.
     case status
-    /// Nothing is saved any more for an interval of 0.
+    /// Sets the schedule. An interval of 0 turns scheduled snapshots off.
     case schedule(intervalSeconds: UInt32, keptCount: UInt32)
-    /// Restores the newest scheduled snapshot for a proof. The body is a ``SharedSnapshots/Proof``.
+    /// Test-restores the newest scheduled snapshot. The answer's body is a ``SharedSnapshots/Proof``.
     case drill
-    /// How the seals of all nodes hold the root key. The body is a list of `RootSeal`.
+    /// Gets the root key as wrapped by each node's seals. The answer's body is a list of `RootSeal`.
     case seals
 
     static var envelope: String? { "backups" }
 
-    /// A drill reads and writes the whole state, perhaps after a snapshot that is being saved.
-    var patienceSeconds: Int { if case .drill = self { 7_200 } else { 60 } }
+    /// A drill gets a long timeout: it reads and writes the whole state, and may first have to wait for a snapshot that
+    /// is being saved.
+    var timeoutSeconds: Int { if case .drill = self { 7_200 } else { 60 } }
 
     var auditFields: AuditFields? {
         switch self {
@@ -28,30 +29,31 @@ enum BackupRequest: AdminRequest {
     }
 }
 
-/// What `conclave operator snapshot restore-secret` asks of a running node.
+/// A request from `conclave operator snapshot restore-secret` to a running node.
 enum RestoreRequest: AdminRequest {
-    /// Puts an encoded mutation into the log: the command has the cluster's keys, and makes it as a node does. The body is the encoded outcome.
+    /// Proposes an encoded mutation, which the CLI builds with the cluster's keys just as a node would. The answer's
+    /// body is the encoded outcome.
     case propose(mutation: Data)
 
     static var envelope: String? { nil }
-    var patienceSeconds: Int { 60 }
+    var timeoutSeconds: Int { 60 }
     var auditFields: AuditFields? { AuditFields(.write, "RestoreSecretFromSnapshot") }
 }
 
-/// How the cluster stands with its backups. Times are in seconds since 1970.
+/// The backup schedule and its latest results. Times are in seconds since 1970.
 struct BackupStatus: Codable, Sendable {
-    /// Nil without a schedule.
+    /// Nil if there is no schedule.
     var intervalSeconds: UInt32?
     var keptCount: UInt32?
     var savedAt: Int64?
     var provedAt: Int64?
-    /// Why the last try to save one failed; nil if it went well.
+    /// Why the last save failed; nil if it succeeded.
     var saveFailure: String?
-    /// Why the last try to prove one failed; nil if it went well.
+    /// Why the last test restore failed; nil if it succeeded.
     var proofFailure: String?
     var saveFailedAt: Int64?
     var proofFailedAt: Int64?
-    /// Why the node that answers could not take its turn.
+    /// Why the answering node could not save a snapshot if it were the leader.
     var nodeProblem: String?
 
     init(_ record: BackupRecord) {

@@ -48,7 +48,7 @@ extension SnapshotCommands {
             let backup = try await open(snapshot.path, for: keyring, keyFile: keyFile)
             let progress = ProgressLine("Reading the snapshot")
             defer { progress.end() }
-            let store = try StateStore.scratch(backup, in: directory.path, sparing: NodeData.reserveFreeByteCountDefault, schema: Main.schema).store
+            let store = try StateStore.scratch(backup, in: directory.path, keepingFree: NodeData.reserveFreeByteCountDefault, schema: Main.schema).store
             let saved = try find(in: store, from: snapshot.address)
             let status = try node.status().status
             // During a rotation the keyring has two sets of keys, and only the node knows which is in use.
@@ -57,7 +57,7 @@ extension SnapshotCommands {
                 secret: saved, name: target ?? saved.record.name, from: backup.keyring, keyring: keyring,
                 level: FeatureLevel(rawValue: status.level ?? 0)
             ) { mutation in
-                let answer = try node.ask(RestoreRequest.propose(mutation: Data(mutation.encode())))
+                let answer = try node.sendRequest(RestoreRequest.propose(mutation: Data(mutation.encode())))
                 return try Outcome(decoding: answer.bytes, schema: store.schema)
             }
             progress.update("Writing the secret")
@@ -71,7 +71,8 @@ extension SnapshotCommands {
                     : "Restored '\(arn.name.rawValue)' with \(count) version\(count == 1 ? "" : "s"): \(arn)\n\(remark)")
         }
 
-        /// With the seal that is given, with one of this node, or else with the cluster's keys of today.
+        /// Opens the snapshot with the given seal, with one of this node's seals, or else with the cluster's current
+        /// keys.
         private func open(_ path: String, for keyring: Keyring, keyFile: String) async throws -> Backup {
             let sealed = try Backup.keyrings(path: path)
             if let found = sealed.map(\.clusterID).first(where: { $0 != keyring.clusterID }) {
@@ -80,8 +81,8 @@ extension SnapshotCommands {
                         "'\(file)' is of cluster \(found), and this one is \(keyring.clusterID); restore it as a cluster of its own, "
                         + "and copy the secret from there")
             }
-            if seal.namesOther { return try Backup(path: path, seal: try await seal.key(for: sealed, keyFile: keyFile)) }
-            let key = await SealKeys(keyFile: keyFile, clusterID: keyring.clusterID).key(among: keyring.seals, opening: sealed)
+            if seal.isKeyFileOverridden { return try Backup(path: path, seal: try await seal.key(for: sealed, keyFile: keyFile)) }
+            let key = await SealKeyProvider(keyFile: keyFile, clusterID: keyring.clusterID).key(among: keyring.seals, opening: sealed)
             return try Backup(path: path, seal: key, else: keyring)
         }
 

@@ -9,10 +9,10 @@ internal import Seals
 internal import State
 internal import Telemetry
 
-/// What a restore reads, with its keys opened: a snapshot, or for a salvage also the data directory of a stopped node.
+/// The unsealed input of a restore: a snapshot or, for a salvage, also the data directory of a stopped node.
 struct RestoreSource {
     private enum Content {
-        /// The snapshot keeps a downloaded file alive.
+        /// The ``LocalSnapshot`` keeps a downloaded file alive.
         case snapshot(Backup, LocalSnapshot)
         case directory(DataDirectory)
     }
@@ -20,7 +20,7 @@ struct RestoreSource {
     let keyring: Keyring
     let key: SealKey
     let region: String
-    /// Nil for a salvage.
+    /// The result of verifying the snapshot; nil for a salvage.
     let report: SnapshotReport?
     private let content: Content
 
@@ -29,7 +29,7 @@ struct RestoreSource {
         async throws
     {
         let directory = DataDirectory(path: arguments.file)
-        if directory.holdsNode {
+        if directory.hasNode {
             guard isSalvage else { throw CommandFailure(description: "'\(directory.path)' is a node's data directory; to read that, add --salvage") }
             try directory.lock()
             key = try await seal.key(for: [try SealedKeyring(path: directory.keyringFile)], keyFile: sealKeyFile)
@@ -40,7 +40,7 @@ struct RestoreSource {
         if isSalvage, directory.path.hasSuffix("data.mdb") || access(directory.path + "/data.mdb", F_OK) == 0 {
             throw CommandFailure(description: "'\(directory.path)' is only the state of a node; give its whole data directory, which has the keys")
         }
-        let snapshot = try await arguments.source.fetch(into: Self.place(beside: target))
+        let snapshot = try await arguments.source.fetch(into: Self.downloadDirectory(beside: target))
         let backup: Backup
         if isSalvage {
             (backup, key) = try await snapshot.opened(by: seal, sealKeyFile: sealKeyFile)
@@ -52,15 +52,15 @@ struct RestoreSource {
         (keyring, content) = (backup.keyring, .snapshot(backup, snapshot))
     }
 
-    /// Where a download has room: in the data directory, or where that will be made.
-    private static func place(beside directory: String) -> String {
+    /// Returns the directory for a download: the data directory if it exists, otherwise its parent.
+    private static func downloadDirectory(beside directory: String) -> String {
         guard access(directory, F_OK) != 0 else { return directory }
         return (directory.hasPrefix("/") ? "/" : "./") + directory.split(separator: "/").dropLast().joined(separator: "/")
     }
 
-    /// Puts the state into an empty store.
+    /// Loads the state into an empty store.
     ///
-    /// - Returns: What a salvage has lost; nil for a restore.
+    /// - Returns: The losses of a salvage; nil for a normal restore.
     func fill(_ store: StateStore) throws -> [Salvage.Loss]? {
         if report != nil, case .snapshot(let backup, _) = content {
             try store.install(backup)
@@ -83,7 +83,7 @@ struct RestoreSource {
             let authority = try ClusterAuthority.make(keyring: keyring, now: WallClock.seconds)
             try salvage.replaceAuthority(pem: authority.authorityPEM, sealedKey: authority.sealedKey, at: WallClock.now)
         }
-        // The new cluster's checksums will cover these rows as they are.
+        // Validate the rows now, because the new cluster's checksums will cover them as they are.
         try store.checkRows()
         return salvage.losses
     }

@@ -8,21 +8,23 @@ internal import Secrets
 internal import State
 internal import Telemetry
 
-/// Writes a secret of a snapshot into the running cluster, by the commands of the API's own writes.
+/// Writes one secret from a snapshot into the running cluster, using the same commands as the API's writes.
 ///
-/// Its values are encrypted anew here, for where they go. They are too many for one entry of the log, so what fails in the middle is taken back.
+/// The values are re-encrypted here for their destination. They do not fit into one log entry, so a restore that fails
+/// midway is rolled back.
 struct SecretRestoration {
     let secret: WholeSecret
     let name: SecretName
-    /// Those of the snapshot: the cluster may have rotated its keys since.
+    /// The snapshot's keys. The cluster may have rotated its keys since.
     let oldKeys: Keyring
     let keyring: Keyring
-    /// Of the running cluster.
+    /// The feature level of the running cluster.
     let level: FeatureLevel
     let propose: (Mutation) throws -> Outcome
 
     private var account: AccountID { secret.record.account }
-    /// Under its old name it is the old secret again, which policies and configurations may name by its ARN.
+    /// Keeps the old ARN suffix if the name is unchanged, because policies and configurations may refer to the secret
+    /// by ARN.
     private let reference: SecretReference
 
     init(
@@ -50,7 +52,7 @@ struct SecretRestoration {
             do { try change(.deleteSecret(reference, .immediately)) } catch let second {
                 throw CommandFailure(
                     description:
-                        "'\(name.rawValue)' is there only in part: \(error); it cannot be taken back, either: \(second). Delete it, then try again")
+                        "'\(name.rawValue)' was only partly restored: \(error); the rollback failed too: \(second). Delete it, then try again")
             }
             throw error
         }
@@ -69,7 +71,7 @@ struct SecretRestoration {
         let author: String?
     }
 
-    /// Without those whose KMS keys are deleted: they stay unreadable.
+    /// Returns the versions to restore, omitting those whose KMS key is deleted, since they would stay unreadable.
     private func usableVersions() throws -> [Version] {
         let scope = ARNScope(partition: arn.partition, region: arn.region)
         var versions: [Version] = []
@@ -86,7 +88,7 @@ struct SecretRestoration {
         return versions
     }
 
-    /// Each goes under the key that it had, and in the end the secret gets its own.
+    /// Writes each version under its original key, and finally sets the secret's own key.
     private func write(_ versions: [Version]) throws {
         let plan = VersionPlan(versions.map { $0.labels.map(\.rawValue) })
         let needsKeys = secret.record.hasOwnKey || versions.contains { !$0.key.isEmpty }
@@ -99,9 +101,9 @@ struct SecretRestoration {
             try change(.putSecretValue(PutSecretValue(secret: reference, version: version, stages: write.labels.map { StagingLabel($0) })), at: now)
         }
         if needsKeys { try use(key: secret.record.kmsKeyID ?? "") }
-        if let borrower = plan.borrower {
+        if let borrower = plan.removePreviousFrom {
             let (label, id) = (StagingLabel(VersionPlan.previousLabel), versions[borrower].id)
-            let lender = plan.lender.map { versions[$0].id }
+            let lender = plan.restorePreviousTo.map { versions[$0].id }
             try change(.updateSecretVersionStage(UpdateSecretVersionStage(secret: reference, stage: label, moveTo: lender, removeFrom: id)))
         }
     }
@@ -115,7 +117,8 @@ struct SecretRestoration {
     private func use(key: String) throws { try change(.changeSecretKey(ChangeSecretKey(UpdateSecret(secret: reference, kmsKeyID: key)))) }
 
     private func change(_ command: Command, at time: Timestamp = WallClock.now) throws {
-        // The node sets the level. It may run the release before this one, which reads no newer level than its own.
+        // The node sets the real level. It may run the previous release, which cannot decode a level newer than its
+        // own.
         let mutation = Mutation(account: account, at: time, keyTerm: keyring.currentTerm, level: .v0_1, command: command)
         let outcome = try propose(mutation)
         guard case .failed(let failure) = outcome else { return }

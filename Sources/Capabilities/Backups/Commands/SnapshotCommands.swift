@@ -8,7 +8,7 @@ internal import Operator
 internal import Seals
 internal import State
 
-/// `conclave operator snapshot ...`: the whole cluster in one encrypted file, and back.
+/// `conclave operator snapshot ...`: saves the whole cluster to one encrypted file, and restores it.
 enum SnapshotCommands {
     struct Group<Main: Program>: AsyncParsableCommand {
         static var configuration: CommandConfiguration {
@@ -35,14 +35,14 @@ struct SnapshotArguments: ParsableArguments {
 }
 
 extension LocalSnapshot {
-    /// Opens the keys in the file.
+    /// Unseals the keys in the snapshot file.
     func opened(by seal: SealOptions, sealKeyFile: String) async throws -> (backup: Backup, key: SealKey) {
         let sealed = try Backup.keyrings(path: path)
         let key = try await seal.key(for: sealed, keyFile: sealKeyFile)
         do {
             return (try Backup(path: path, seal: key), key)
         } catch KeyringError.wrongSeal {
-            let given = seal.namesOther ? "that seal" : "the key in '\(sealKeyFile)'"
+            let given = seal.isKeyFileOverridden ? "that seal" : "the key in '\(sealKeyFile)'"
             let names = Set(sealed.flatMap(\.labels).map(\.name)).sorted().joined(separator: ", ")
             let wanted = names == SealLabel.first.name ? "the seal key of a node that was in the cluster then" : "one of its seals: \(names)"
             throw CommandFailure(description: "\(given) does not open '\(address)'; give \(wanted)")
@@ -51,25 +51,25 @@ extension LocalSnapshot {
         }
     }
 
-    /// Opens the file and reads all of it.
+    /// Unseals the snapshot and verifies its entire content.
     func verified(by seal: SealOptions, sealKeyFile: String, schema: Schema) async throws -> (backup: Backup, key: SealKey, report: SnapshotReport) {
         let (backup, key) = try await opened(by: seal, sealKeyFile: sealKeyFile)
         let progress = ProgressLine("Checking the snapshot")
         defer { progress.end() }
         do { return (backup, key, SnapshotReport(try backup.verify(schema: schema), file: address)) } catch {
             guard file != nil else { throw error }
-            // The operator may have named only its prefix.
+            // Name the downloaded object, since the operator may have given only a prefix.
             throw CommandFailure(description: "'\(address)': \(error) ('conclave operator snapshot list' shows the others)")
         }
     }
 }
 
-/// What the commands say of a snapshot.
+/// The summary of a snapshot that the commands print.
 struct SnapshotReport: Encodable {
     let file: String
     let clusterId: String
     let region: String
-    /// The last log entry that is in it.
+    /// The index of the last log entry that the snapshot includes.
     let index: UInt64
     let secrets: UInt64
     let versions: UInt64
@@ -90,13 +90,13 @@ struct SnapshotReport: Encodable {
     }
 
     var sentence: String {
-        func count(_ number: UInt64, _ thing: String) -> String { "\(number) \(thing)\(number == 1 ? "" : "s")" }
+        func count(_ number: UInt64, _ noun: String) -> String { "\(number) \(noun)\(number == 1 ? "" : "s")" }
         return
             "'\(file)': \(count(secrets, "secret")) with \(count(versions, "value")) of cluster \(clusterId), region \(region), up to log entry \(index); "
             + "\(bytes) bytes, SHA-256 \(sha256)."
     }
 
-    func text(_ format: OutputFormat, _ beginning: String) -> String { format == .json ? JSONText.line(self) : "\(beginning) \(sentence)\n" }
+    func text(_ format: OutputFormat, _ prefix: String) -> String { format == .json ? JSONText.line(self) : "\(prefix) \(sentence)\n" }
 }
 
 extension SnapshotCommands {
@@ -134,8 +134,8 @@ extension SnapshotCommands {
             let client = AdminClient(directory: directory)
             let keyring = try client.keyring(keyFile: try directory.sealKeyFile(flag: sealKeyFile))
             let seals = client.rootSeals()
-            let newKeys = CommandFailure(description: "the cluster got new keys just as the snapshot began, so it is not saved; try again")
-            guard seals.allSatisfy(keyring.fits) else { throw newKeys }
+            let keysRotatedError = CommandFailure(description: "the cluster got new keys just as the snapshot began, so it is not saved; try again")
+            guard seals.allSatisfy(keyring.matchesRootKey) else { throw keysRotatedError }
             let progress = ProgressLine("Saving the snapshot")
             defer { progress.end() }
             do {
@@ -143,7 +143,7 @@ extension SnapshotCommands {
                 case .file(let path):
                     let writer = try BackupWriter(path: path, keyring: keyring, seals: seals)
                     var byteCount = 0
-                    try client.ask(ClusterRequest.snapshot(isLocal: isLocal)) { piece in
+                    try client.sendRequest(ClusterRequest.snapshot(isLocal: isLocal)) { piece in
                         try writer.write(Array(piece))
                         byteCount += piece.count
                         progress.update("Saving the snapshot: \(byteCount >> 20) MiB")
@@ -158,11 +158,11 @@ extension SnapshotCommands {
                         try Backup.send(image: image.descriptor, to: output, keyring: keyring, seals: seals, schema: Main.schema),
                         file: file)
                     progress.end()
-                    // Standard output may be where the snapshot went.
+                    // Report on standard error, because the snapshot may have gone to standard output.
                     _ = FileHandles.write(report.text(format, "Sent and checked:"), to: STDERR_FILENO)
                 }
             } catch SnapshotError.unknownKey {
-                throw newKeys
+                throw keysRotatedError
             } catch let error as SnapshotError where error == .truncated || error == .notASnapshot {
                 throw CommandFailure(
                     description:
@@ -184,10 +184,10 @@ extension SnapshotCommands {
 
         func run() async throws {
             let path = try DataDirectory.givenSealKeyFile(flag: seal.sealKeyFile)
-            guard path != nil || seal.namesOther else {
+            guard path != nil || seal.isKeyFileOverridden else {
                 throw CommandFailure(description: "no seal key: give --seal-key-file, CONCLAVE_SEAL_KEY_FILE, --shares or --seal")
             }
-            let snapshot = try await arguments.source.fetch(into: Variables.text("TMPDIR") ?? "/tmp")
+            let snapshot = try await arguments.source.fetch(into: EnvironmentVariables.text("TMPDIR") ?? "/tmp")
             defer { withExtendedLifetime(snapshot) {} }
             let report = try await snapshot.verified(by: seal, sealKeyFile: path ?? "seal.key", schema: Main.schema).report
             FileHandles.print(report.text(arguments.format, "Whole:"))

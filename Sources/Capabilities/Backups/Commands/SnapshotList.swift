@@ -7,19 +7,19 @@ internal import Keyring
 internal import Operator
 internal import State
 
-/// The cluster's scheduled snapshots that the node finds in its snapshot-directory or under its snapshot-url, newest first.
-struct ListSnapshots: Look {
+/// Lists the cluster's scheduled snapshots in the node's snapshot-directory or under its snapshot-url, newest first.
+struct ListSnapshots: AdminQuery {
     struct Snapshot: Codable, Sendable {
         let file: String
         let savedAt: String
         let bytes: Int
 
-        /// Orders the snapshots of all schedules.
-        fileprivate var place: String { savedAt + file }
+        /// Orders snapshots across all schedules. Also serves as the page token.
+        fileprivate var sortKey: String { savedAt + file }
     }
 
     struct Answer: Codable, Sendable, PagedAnswer {
-        /// The directory or the `s3://` address; nil on a node without either.
+        /// The directory or the `s3://` address; nil if the node has neither.
         let directory: String?
         var snapshots: [Snapshot] = []
         var nextToken: String?
@@ -27,7 +27,7 @@ struct ListSnapshots: Look {
 
     static let name = "ListSnapshots"
     static let cost = CostClass.scan
-    static let needsMajority = true
+    static let requiresQuorum = true
     private static let snapshotsPerPage = 1_000
 
     var nextToken: String?
@@ -35,20 +35,20 @@ struct ListSnapshots: Look {
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
         try viewer.requireCluster("Snapshots hold all accounts, so only callers of the cluster's account list them.")
         guard let store = node.prepared(BackupSettings.self).store else { return Answer(directory: nil) }
-        let rest = try await Self.all(in: store, of: node.store.keyring.clusterID).filter { entry in nextToken.map { entry.place < $0 } ?? true }
+        let rest = try await Self.all(in: store, of: node.store.keyring.clusterID).filter { entry in nextToken.map { entry.sortKey < $0 } ?? true }
         let page = Array(rest.prefix(Self.snapshotsPerPage))
-        return Answer(directory: store.address, snapshots: page, nextToken: rest.count > page.count ? page.last?.place : nil)
+        return Answer(directory: store.address, snapshots: page, nextToken: rest.count > page.count ? page.last?.sortKey : nil)
     }
 
-    func ask(_ node: AdminClient) throws -> Answer { try node.look(self) }
+    func send(_ node: AdminClient) throws -> Answer { try node.query(self) }
 
-    /// Newest first.
+    /// Lists the snapshots in the store, newest first.
     ///
-    /// - Parameter cluster: Nil for those of all clusters.
+    /// - Parameter cluster: A cluster ID, or nil to include all clusters.
     static func all(in store: any SnapshotStore, of cluster: String?) async throws -> [Snapshot] {
-        try await store.list(SnapshotName.beginning(cluster: cluster))
+        try await store.list(SnapshotName.commonPrefix(cluster: cluster))
             .compactMap { name, byteCount in SnapshotName.time(in: name).map { Snapshot(file: name, savedAt: $0, bytes: byteCount) } }
-            .sorted { $0.place > $1.place }
+            .sorted { $0.sortKey > $1.sortKey }
     }
 }
 
@@ -66,7 +66,7 @@ extension SnapshotCommands {
                 """)
         @Argument(help: "s3://BUCKET/PREFIX. (default: ask the node)")
         var address: String?
-        @OptionGroup var options: LookOptions
+        @OptionGroup var options: AdminQueryOptions
         @OptionGroup(title: S3Options.title) var s3: S3Options
 
         func run() async throws {
@@ -75,16 +75,16 @@ extension SnapshotCommands {
         }
 
         private func list(_ address: String) async throws -> ListSnapshots.Answer {
-            let folder = S3Folder(try Given(text: address, origin: "the address").read(S3Address.read), try s3.read())
+            let folder = S3Folder(try RawSetting(text: address, origin: "the address").parse(S3Address.parse), try s3.read())
             let store = S3Store(folder: folder, scratchDirectory: ".", spareByteCount: 0)
             return ListSnapshots.Answer(directory: store.address, snapshots: try await ListSnapshots.all(in: store, of: nil))
         }
 
         private func askNode() async throws -> ListSnapshots.Answer {
-            let lookout = try options.connect()
-            var all = try await lookout.ask(ListSnapshots())
+            let transport = try options.connect()
+            var all = try await transport.send(ListSnapshots())
             while let token = all.nextToken {
-                let page = try await lookout.ask(ListSnapshots(nextToken: token))
+                let page = try await transport.send(ListSnapshots(nextToken: token))
                 (all.snapshots, all.nextToken) = (all.snapshots + page.snapshots, page.nextToken)
             }
             return all

@@ -17,15 +17,16 @@ internal import Telemetry
 internal import struct Raft.NodeID
 
 extension SnapshotCommands {
-    /// Makes the first node of a cluster that goes on where a snapshot was taken.
+    /// Creates the first node of a cluster that continues from a snapshot.
     ///
-    /// What comes back: every secret with its versions, labels, tags and policies, the accounts and access keys, and the cluster's id, keys and
-    /// certificate authority. The id and the keys must stay, since every ciphertext names the one and needs the other. The authority stays so
-    /// that clients go on with the certificate that they trust.
+    /// Restored: every secret with its versions, labels, tags and policies, the accounts and access keys, and the
+    /// cluster's ID, keys and CA. The ID and keys must be kept, since every ciphertext names the ID and needs the keys.
+    /// The CA is kept so that clients can continue to use the certificate that they trust.
     ///
-    /// What does not: the nodes. They are removed in the registry, their ids and keys are refused for ever, join tokens are forgotten, and the one
-    /// node that is made here has a new id, key and certificate. So a member of the old cluster, should one still run, is a stranger to this one.
-    /// Neither do sessions: each of the two clusters refuses the other's. Rotations and paired regions are paused.
+    /// Not restored: the nodes. They are marked as removed in the registry, their IDs and keys are refused permanently,
+    /// and join tokens are dropped. The node created here has a new ID, key and certificate, so a member of the old
+    /// cluster that is still running cannot authenticate to the new one. Sessions are not restored either: each cluster
+    /// refuses the other's. Rotations and paired regions are paused.
     struct Restore<Main: Program>: AsyncParsableCommand {
         static var configuration: CommandConfiguration {
             CommandConfiguration(
@@ -56,24 +57,24 @@ extension SnapshotCommands {
 
         func run() async throws {
             let directory = try DataDirectory(flag: dataDir)
-            // A data directory that is salvaged may have its key inside.
+            // A data directory that is being salvaged may contain its own seal key.
             let old = DataDirectory(path: arguments.file)
-            let isKeyInOld = old.holdsNode && access(directory.usualSealKeyFile, F_OK) != 0 && access(old.usualSealKeyFile, F_OK) == 0
+            let isKeyInOld = old.hasNode && access(directory.defaultSealKeyFile, F_OK) != 0 && access(old.defaultSealKeyFile, F_OK) == 0
             let sealPath = try (isKeyInOld ? old : directory).sealKeyFile(flag: seal.sealKeyFile)
             let node = try firstNode.read()
-            // What lies there already may be worth more than the snapshot.
-            if let other = directory.names(besides: sealPath).min() {
+            // Never overwrite existing files: they may be more valuable than the snapshot.
+            if let other = directory.entryNames(besides: sealPath).min() {
                 throw CommandFailure(description: "'\(directory.path)' is not empty (it has '\(other)'); restore into a new directory")
             }
             let source = try await RestoreSource(arguments, isSalvage: isSalvage, seal, sealKeyFile: sealPath, beside: directory.path, Main.schema)
-            let making = try NodeMaking(in: directory, sealKeyFile: sealPath)
+            let creation = try NodeDirectorySetup(in: directory, sealKeyFile: sealPath)
             let (restored, regions): (Restored, [String])
             do {
-                (restored, regions) = try await restore(source, as: node, to: directory, undo: making.undo)
-                // The keyring file marks a directory as a node's, so everything else is in place before it gets its name.
-                try source.keyring.write(to: directory.keyringFile, restoredWith: source.key, isFirst: !seal.namesOther)
+                (restored, regions) = try await restore(source, as: node, to: directory, undo: creation.undo)
+                // The keyring file marks a directory as a node's, so it is written last.
+                try source.keyring.write(to: directory.keyringFile, restoredWith: source.key, isFirst: !seal.isKeyFileOverridden)
             } catch {
-                making.undo()
+                creation.undo()
                 guard let damage = error as? StateDamage else { throw error }
                 let remedy = isSalvage ? "restore a snapshot instead" : "use another snapshot, or restore this one with --salvage"
                 throw CommandFailure(description: "'\(arguments.file)' holds a damaged state: \(damage.cause); \(remedy)")
@@ -86,7 +87,8 @@ extension SnapshotCommands {
             FileHandles.print(summary + "This is node \(restored.node), and the only one. Start it with: \(start)\n" + notes)
         }
 
-        /// The cluster that was saved may still run, and be the one that other regions hear.
+        /// Explains that replication is paused: the original cluster may still be running and replicating to the other
+        /// regions.
         private static func note(on regions: [String]) -> String {
             guard !regions.isEmpty else { return "" }
             return """
@@ -96,7 +98,7 @@ extension SnapshotCommands {
                 """
         }
 
-        /// - Returns: What is printed, and the paired regions.
+        /// - Returns: The result to print, and the names of the paired regions.
         private func restore(
             _ source: RestoreSource, as node: FirstNode, to directory: DataDirectory, undo: @escaping @Sendable () -> Void
         ) async throws -> (Restored, [String]) {
@@ -113,7 +115,7 @@ extension SnapshotCommands {
             let data = try NodeData(directory: directory, store: store, node: id, reserveFreeByteCount: 0)
             let key = try PrivateKey.generateP256()
             try await Refounding(data, undo: undo).begin(as: try node.record(key: key), at: WallClock.now)
-            guard let cluster = try store.clusterRecord() else { preconditionFailure("it was there a moment ago") }
+            guard let cluster = try store.clusterRecord() else { preconditionFailure("the cluster record vanished during the restore") }
             try NodeIdentity(first: id, key: key, of: cluster, keyring: keyring, now: WallClock.seconds)
                 .write(to: directory.identityFile, keyring: keyring)
             try TextFile.write(region + "\n", to: directory.regionFile)

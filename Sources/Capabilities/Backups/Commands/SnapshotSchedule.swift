@@ -32,16 +32,16 @@ extension SnapshotCommands {
             guard keptCount == nil || interval != nil else { throw CommandFailure(description: "--keep needs --every") }
             guard keptCount != 0 else { throw CommandFailure(description: "at least one snapshot must be kept (--keep)") }
             if isOff {
-                _ = try node.ask(BackupRequest.schedule(intervalSeconds: 0, keptCount: 0))
-                return node.done("No snapshot is saved any more.")
+                _ = try node.sendRequest(BackupRequest.schedule(intervalSeconds: 0, keptCount: 0))
+                return node.printSuccess("No snapshot is saved any more.")
             }
             if let interval {
-                let seconds = try Duration.seconds(interval)
+                let seconds = try DurationText.seconds(interval)
                 guard seconds <= 366 * 86_400 else { throw CommandFailure(description: "'\(interval)' (--every) is longer than a year") }
-                let keptCount = try keptCount ?? node.ask(BackupRequest.status).decoded(BackupStatus.self).keptCount ?? 14
-                _ = try node.ask(BackupRequest.schedule(intervalSeconds: UInt32(seconds), keptCount: keptCount))
+                let keptCount = try keptCount ?? node.sendRequest(BackupRequest.status).decoded(BackupStatus.self).keptCount ?? 14
+                _ = try node.sendRequest(BackupRequest.schedule(intervalSeconds: UInt32(seconds), keptCount: keptCount))
             }
-            let answer = try node.ask(BackupRequest.status)
+            let answer = try node.sendRequest(BackupRequest.status)
             FileHandles.print(node.format == .json ? answer.text + "\n" : try answer.decoded(BackupStatus.self).text)
         }
     }
@@ -61,7 +61,7 @@ extension SnapshotCommands {
         func run() async throws {
             let progress = ProgressLine("Restoring the newest snapshot as a drill")
             defer { progress.end() }
-            let answer = try node.ask(BackupRequest.drill)
+            let answer = try node.sendRequest(BackupRequest.drill)
             progress.end()
             let proof = try answer.decoded(SharedSnapshots.Proof.self)
             FileHandles.print(
@@ -72,8 +72,9 @@ extension SnapshotCommands {
 }
 
 extension AdminClient {
-    /// How the seals of all nodes hold the root key; none from a node of an older release, which does not know the question.
-    func rootSeals() -> [RootSeal] { (try? ask(BackupRequest.seals).decoded([RootSeal].self)) ?? [] }
+    /// Returns the root key as wrapped by each node's seals. Empty if the node runs an older release that does not
+    /// support the request.
+    func rootSeals() -> [RootSeal] { (try? sendRequest(BackupRequest.seals).decoded([RootSeal].self)) ?? [] }
 }
 
 extension SecretBytes {
@@ -93,10 +94,10 @@ extension BackupStatus {
         func failure(_ what: String, _ reason: String?, at seconds: Int64?) -> String {
             reason.map { "\n    The next \(what) failed\(seconds.map { " at \(time($0))" } ?? ""): \($0)" } ?? ""
         }
-        let interval = Duration.text(Int64(intervalSeconds))
-        let trouble = saveFailure != nil ? "Snapshots are failing." : nodeProblem != nil ? "This node cannot save snapshots." : nil
+        let interval = DurationText.text(Int64(intervalSeconds))
+        let problem = saveFailure != nil ? "Snapshots are failing." : nodeProblem != nil ? "This node cannot save snapshots." : nil
         let head =
-            trouble.map { "\($0) The schedule asks for one every \(interval), and keeps the newest \(keptCount)." }
+            problem.map { "\($0) The schedule asks for one every \(interval), and keeps the newest \(keptCount)." }
             ?? "A snapshot is saved every \(interval), and the newest \(keptCount) are kept."
         return """
             \(head)

@@ -2,20 +2,21 @@ internal import AWSClient
 internal import CommandLine
 internal import Glibc
 
-/// The snapshot that an operator names for a command to read: a file, an object in S3, or a prefix there for its newest snapshot.
+/// The snapshot that an operator gives a command to read: a file, an S3 object, or an S3 prefix, which selects its
+/// newest snapshot.
 struct SnapshotSource {
     static let help = "The snapshot: a file, s3://BUCKET/KEY, or s3://BUCKET/PREFIX/ for the newest scheduled one there."
 
     let text: String
     let s3: S3Options
 
-    /// - Parameters:
-    ///   - cluster: Whose newest snapshot a prefix stands for. Without it, the prefix must hold those of only one cluster.
-    ///   - directory: Where a download is kept, in a file without a name.
-    ///   - spareByteCount: What a download must leave free there.
+    /// - Parameter cluster: For a prefix, the cluster whose newest snapshot is used. If nil, the prefix must hold
+    ///   snapshots of only one cluster.
+    /// - Parameter directory: Where a download is stored, in an unlinked temporary file.
+    /// - Parameter spareByteCount: The disk space that a download must leave free there.
     func fetch(of cluster: String? = nil, into directory: String, sparing spareByteCount: Int = 0) async throws -> LocalSnapshot {
         guard S3Address.isMeant(by: text) else { return LocalSnapshot(address: text, path: try Self.path(text)) }
-        let address = try Given(text: text, origin: "the snapshot").read(S3Address.read)
+        let address = try RawSetting(text: text, origin: "the snapshot").parse(S3Address.parse)
         let object = text.hasSuffix("/") ? nil : address.object
         let store = S3Store(folder: S3Folder(object?.folder ?? address, try s3.read()), scratchDirectory: directory, spareByteCount: spareByteCount)
         let progress = ProgressLine("Downloading the snapshot")
@@ -40,12 +41,12 @@ struct SnapshotSource {
         return newest.file
     }
 
-    /// Where the file is that may be named through a link.
+    /// Resolves symbolic links, and checks that the path is a regular file.
     private static func path(_ file: String) throws(CommandFailure) -> String {
         var status = stat()
         guard file != "-", stat(file, &status) != 0 || status.st_mode & S_IFMT == S_IFREG else {
             throw CommandFailure(
-                description: "'\(file)' is no file, and a snapshot is read more than once; save it to a file first, or name one in a directory")
+                description: "'\(file)' is not a regular file, and a snapshot is read more than once; save it to a file first, or name one in a directory")
         }
         guard let path = SnapshotTarget.resolve(file) else {
             throw CommandFailure(description: "cannot open '\(file)': \(String(cString: strerror(errno)))")

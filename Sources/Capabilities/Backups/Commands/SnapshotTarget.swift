@@ -3,23 +3,24 @@ internal import CommandLine
 internal import Glibc
 internal import Keyring
 
-/// Where a snapshot goes.
+/// The destination of a saved snapshot.
 enum SnapshotTarget: Equatable {
-    /// A file of this path, which appears when it is whole, in place of an older one.
+    /// A file at this path. It appears, replacing any older file, only once it is complete.
     case file(String)
-    /// Whatever takes the bytes as they come: a pipe, a device, standard output.
+    /// A descriptor to stream to: a pipe, a device or standard output.
     case stream(CInt)
 
-    /// - Parameter name: As the operator gave it; `-` is standard output.
-    /// - Throws: ``CommandFailure`` for what can hold no snapshot.
+    /// - Parameter name: The operator's argument; `-` means standard output.
+    /// - Throws: ``CommandFailure`` if a snapshot cannot be written there.
     init(_ name: String) throws(CommandFailure) {
         guard !S3Address.isMeant(by: name) else {
             throw CommandFailure(description: "only scheduled snapshots go to S3; set snapshot-url on the nodes, or save to a file and upload that")
         }
         var (status, output) = (stat(), stat())
-        let isThere = stat(name, &status) == 0
-        // `/dev/stdout` may be a file that the shell opened: it holds the snapshot then, and no other takes its place.
-        let isOutput = isThere && fstat(STDOUT_FILENO, &output) == 0 && status.st_dev == output.st_dev && status.st_ino == output.st_ino
+        let exists = stat(name, &status) == 0
+        // `/dev/stdout` may be a file that the shell opened. In that case write to the open file instead of replacing
+        // it.
+        let isOutput = exists && fstat(STDOUT_FILENO, &output) == 0 && status.st_dev == output.st_dev && status.st_ino == output.st_ino
         if name == "-" || isOutput {
             guard isatty(STDOUT_FILENO) == 0 else {
                 throw CommandFailure(description: "a snapshot is binary and is not written to a terminal; name a file, or redirect it with > or |")
@@ -27,7 +28,7 @@ enum SnapshotTarget: Equatable {
             self = .stream(STDOUT_FILENO)
             return
         }
-        guard isThere else {
+        guard exists else {
             guard lstat(name, &status) != 0 else {
                 throw CommandFailure(description: "'\(name)' is a link to nothing; is the disk that it leads to mounted?")
             }
@@ -46,7 +47,7 @@ enum SnapshotTarget: Equatable {
         }
     }
 
-    /// One slip of the hand must not cost every secret.
+    /// Detects a seal key, keyring or identity file, since overwriting one by mistake could lose every secret.
     private static func holdsKeys(_ path: String) -> Bool {
         if (try? SealKey(keyFile: path)) != nil { return true }
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
@@ -54,11 +55,11 @@ enum SnapshotTarget: Equatable {
         defer { close(descriptor) }
         var start = [UInt8](repeating: 0, count: 32)
         guard read(descriptor, &start, start.count) > 0 else { return false }
-        // An identity begins with the length of its name, in four bytes.
+        // An identity file starts with the four-byte length of its format name.
         return start.starts(with: "conclave-keyring".utf8) || start.dropFirst(4).starts(with: "conclave-identity".utf8)
     }
 
-    /// The path behind all symbolic links; nil, with `errno`, if there is nothing.
+    /// Resolves all symbolic links. Returns nil and sets `errno` if the path does not exist.
     static func resolve(_ path: String) -> String? {
         guard let resolved = realpath(path, nil) else { return nil }
         defer { free(resolved) }

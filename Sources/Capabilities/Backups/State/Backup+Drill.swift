@@ -3,16 +3,16 @@ import Crypto
 import LMDB
 internal import State
 
-/// What a restore brought back that was made to prove that it can be.
+/// The counts from a drill (a test restore).
 package struct DrillResult: Equatable, Sendable {
     package var secrets = 0
-    /// Each was decrypted.
+    /// The number of values that were decrypted.
     package var values = 0
-    /// Others, whose KMS keys were deleted.
+    /// The number of values that could not be decrypted because their KMS keys were deleted.
     package var lostValues = 0
 }
 
-/// What was restored is not what was saved.
+/// Thrown when the restored state differs from the saved one.
 package struct DrillFailure: Error, CustomStringConvertible {
     package let description: String
 }
@@ -20,10 +20,10 @@ package struct DrillFailure: Error, CustomStringConvertible {
 extension Backup {
     /// Restores the whole cluster into a scratch state, compares all rows with those of the file, and opens every sealed row and every value.
     ///
-    /// - Parameters: As ``StateStore/scratch(_:in:sparing:schema:)`` has them.
-    /// - Throws: ``DrillFailure``; what a restore throws.
+    /// - Parameters: The same as for ``StateStore/scratch(_:in:sparing:schema:)``.
+    /// - Throws: ``DrillFailure``, or any error of a restore.
     func drill(in directory: String, sparing spareByteCount: Int, schema: Schema) throws -> DrillResult {
-        let (store, saved) = try StateStore.scratch(self, in: directory, sparing: spareByteCount, schema: schema)
+        let (store, saved) = try StateStore.scratch(self, in: directory, keepingFree: spareByteCount, schema: schema)
         var file = RowsHasher()
         _ = try readRows { file.update(table: $0, key: $1, value: $2) }
         guard try store.rowsHash(of: saved.tables.map(\.name)) == file.finalize() else {
@@ -58,7 +58,7 @@ extension StateStore {
     }
 }
 
-/// SHA-256 over rows as an image has them.
+/// Computes SHA-256 over rows in their snapshot encoding.
 private struct RowsHasher: ~Copyable {
     private var hasher = SHA256Hasher()
 

@@ -28,7 +28,7 @@ extension BackupRecord {
             record.scheduledAt = try reader.optional { reader throws(DecodingFailure) in try reader.timestamp() }
             record.saves = try reader.backupProgress()
             record.proofs = try reader.backupProgress()
-            record.seals = try reader.list(max: Limits.nodeSealsMax) { reader throws(DecodingFailure) in
+            record.seals = try reader.list(max: StateLimits.nodeSealsMax) { reader throws(DecodingFailure) in
                 NodeSeal(node: NodeID(try reader.number()), seal: try reader.rootSeal())
             }
             return record
@@ -89,7 +89,7 @@ extension ByteReader {
         switch tag {
         case .schedule: return .schedule(try optional { reader throws(DecodingFailure) in try reader.backupSchedule() })
         case .done: return .done(try backupWork())
-        case .failed: return .failed(try backupWork(), try text(max: Limits.backupFailureBytesMax))
+        case .failed: return .failed(try backupWork(), try text(max: StateLimits.backupFailureBytesMax))
         case .seal: return .seal(NodeID(try number()), try rootSeal())
         }
     }
@@ -107,11 +107,11 @@ extension ByteReader {
         BackupRecord.Progress(
             doneAt: try optional { reader throws(DecodingFailure) in try reader.timestamp() },
             failure: try optional { reader throws(DecodingFailure) in
-                .init(at: try reader.timestamp(), reason: try reader.text(max: Limits.backupFailureBytesMax))
+                .init(at: try reader.timestamp(), reason: try reader.text(max: StateLimits.backupFailureBytesMax))
             })
     }
 
     fileprivate mutating func rootSeal() throws(DecodingFailure) -> RootSeal {
-        RootSeal(kind: try text(max: Limits.sealKindBytesMax), wrappedKey: try field(max: Limits.wrappedRootKeyBytesMax))
+        RootSeal(kind: try text(max: StateLimits.sealKindBytesMax), wrappedKey: try field(max: StateLimits.wrappedRootKeyBytesMax))
     }
 }

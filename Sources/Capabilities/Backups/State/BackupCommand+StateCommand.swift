@@ -6,7 +6,7 @@ internal import Raft
 package import State
 
 extension State.Command {
-    /// The mutation's account plays no part.
+    /// Wraps a backup command. It ignores the mutation's account.
     static func backups(_ command: BackupCommand) -> Self { Self(command) }
 }
 
@@ -29,26 +29,26 @@ extension BackupCommand: StateCommand {
     package func effects(in schema: Schema) -> CommandEffects { .none }
     package var revocation: Revocation? { nil }
 
-    /// A save or a proof takes long, and its mutation has the time at which it began.
-    package var claimsPresent: Bool { false }
+    /// A save or test restore takes long, and its mutation carries the start time rather than the current time.
+    package var requiresConfirmedTime: Bool { false }
 
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
-    package func protection(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
 
-    package func noteActs(of outcome: Outcome, in transition: inout Transition) {
+    package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
         switch self {
         case .schedule: break
-        case .done(let work): transition.note(work.action)
-        case .failed(let work, let reason): transition.note(work.action, error: reason)
-        case .seal(let node, _): transition.note("SealRegistered", ["node": "\(node)"])
+        case .done(let work): transition.recordSystemEvent(work.action)
+        case .failed(let work, let reason): transition.recordSystemEvent(work.action, error: reason)
+        case .seal(let node, _): transition.recordSystemEvent("SealRegistered", ["node": "\(node)"])
         }
     }
 
-    package func record(_ outcome: Outcome, in fields: inout AuditFields) {}
+    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }
 
 extension BackupWork {
-    /// Its name in the audit trail.
+    /// The action name in the audit trail.
     fileprivate var action: String { self == .save ? "ScheduledSnapshot" : "SnapshotProof" }
 }

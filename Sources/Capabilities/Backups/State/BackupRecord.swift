@@ -13,41 +13,42 @@ package struct BackupSchedule: Equatable, Sendable {
     }
 }
 
-/// What the cluster does by itself while it has a schedule.
+/// The jobs that the cluster runs automatically while it has a schedule.
 package enum BackupWork: UInt8, Sendable {
     /// Saves a snapshot, and reads it back.
     case save = 1
-    /// Restores the newest one for a proof that it can be.
+    /// Restores the newest snapshot as a test.
     case proof = 2
 }
 
-/// What changes the ``BackupRecord``. Times are the mutation's `at`.
+/// A command that changes the ``BackupRecord``. Times come from the mutation's `at`.
 package enum BackupCommand: Equatable, Sendable {
-    /// Nil ends the schedule.
+    /// Sets the schedule; nil turns it off.
     case schedule(BackupSchedule?)
     case done(BackupWork)
-    /// Why, in a sentence.
+    /// Records a failure, with its reason as a sentence.
     case failed(BackupWork, String)
-    /// How this node's seal holds the root key: snapshots carry it, so that the seal of any node opens them.
+    /// Registers the root key as wrapped by this node's seal. Snapshots include it, so that any node's seal can open
+    /// them.
     case seal(NodeID, RootSeal)
 
     static func failed(_ work: BackupWork, on node: NodeID, _ error: any Error) -> Self {
-        .failed(work, String(decoding: "node \(node): \(error)".utf8.prefix(Limits.backupFailureBytesMax - 8), as: UTF8.self))
+        .failed(work, String(decoding: "node \(node): \(error)".utf8.prefix(StateLimits.backupFailureBytesMax - 8), as: UTF8.self))
     }
 }
 
-/// What the nodes have in common about their backups, so that whoever leads goes on where the last leader was.
+/// The replicated backup state, which lets a new leader continue where the previous one stopped.
 package struct BackupRecord: Equatable, Sendable {
-    /// How far one sort of work is.
+    /// The status of one kind of ``BackupWork``.
     package struct Progress: Equatable, Sendable {
         package struct Failure: Equatable, Sendable {
             package var at: Timestamp
             package var reason: String
         }
 
-        /// When it was last begun that came to a good end.
+        /// The start time of the last successful run.
         package var doneAt: Timestamp?
-        /// Of the last try; nil if it went well.
+        /// The failure of the last attempt; nil if it succeeded.
         package var failure: Failure?
     }
 
@@ -62,12 +63,12 @@ package struct BackupRecord: Equatable, Sendable {
     }
 
     package var schedule: BackupSchedule?
-    /// When it began, or the last one did. It is in the names of its snapshots.
+    /// When the current or most recent schedule started. It is part of that schedule's snapshot names.
     package var scheduledAt: Timestamp?
-    /// ``BackupWork/save``. Its last time is in the name of the newest snapshot.
+    /// The status of ``BackupWork/save``. Its `doneAt` is part of the newest snapshot's name.
     package var saves = Progress()
     package var proofs = Progress()
-    /// By ascending node.
+    /// Sorted by ascending node ID.
     package var seals: [NodeSeal] = []
 
     package init() {}
@@ -76,13 +77,15 @@ package struct BackupRecord: Equatable, Sendable {
         switch command {
         case .schedule(let schedule):
             if self.schedule == nil, schedule != nil {
-                // Snapshots go by the beginning of their schedule: earlier ones stay, and count no more.
+                // Snapshots are named after their schedule's start, so those of earlier schedules are kept but no
+                // longer counted.
                 scheduledAt = time
                 saves = Progress()
                 proofs = Progress()
             }
             self.schedule = schedule
-            // Whoever gives one has mended what was wrong, and waits.
+            // Clear failures to retry immediately: an operator who sets the schedule again has fixed the cause and is
+            // waiting.
             saves.failure = nil
             proofs.failure = nil
         case .done(let work): self[work] = Progress(doneAt: time)

@@ -4,20 +4,20 @@ internal import Raft
 internal import Seals
 internal import State
 
-/// What backups add to the replicated state: one row of the table `cluster`.
+/// Declares the backups' part of the replicated state: one row in the table `cluster`.
 enum BackupsState {
     static let description = StateDescription(commands: [BackupCommand.self], observers: [BackupsObserver()])
 }
 
 extension StateKeys {
-    /// Of the ``BackupRecord``.
+    /// The key of the ``BackupRecord``.
     static let backups = ShortBytes { $0.write(raw: "backups".utf8.span.bytes) }
 }
 
-private struct BackupsObserver: SealFollower {
-    func follow(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
+private struct BackupsObserver: SealObserver {
+    func handle(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
         switch event {
-        // The cluster that saved the snapshot may go on with its schedule.
+        // Drop the schedule after a restore, because the original cluster may still be running it.
         case .restored: try transition.delete(transition.tables.cluster, key: StateKeys.backups.span.bytes, in: &txn)
         case .accountWillChange, .accountChanged, .unusedTokensRevoked, .refounded: break
         }

@@ -7,10 +7,11 @@ import Seals
 package import State
 
 extension StateStore {
-    /// What the cluster knows of its backups.
+    /// Returns the replicated backup state.
     package func backups() throws -> BackupRecord { try environment.read { txn in try backups(in: txn) } }
 
-    /// How the seals of all nodes hold the root key, for a snapshot: any of them opens it then.
+    /// Returns the root key as wrapped by each node's seals. A snapshot includes these, so that any of the seals can
+    /// open it.
     package func rootSeals(of keyring: Keyring) throws -> [RootSeal] {
         let wrapped = try environment.read { txn in try backups(in: txn).seals(of: try activeNodes(in: txn)).map(\.seal) }
         let all = try seals().all
@@ -22,24 +23,25 @@ extension StateStore {
         return try decode(tables.cluster) { try BackupRecord(decoding: plaintext.span.bytes) }
     }
 
-    /// Saves the state as it is here to a new backup, and reads it back.
+    /// Saves this node's current state as a new backup, and verifies it by reading it back.
     ///
-    /// The state is read into a file of this node first: a directory of another machine may hang, and as long as somebody reads the state, its old
-    /// pages are not used again.
+    /// The state is first copied to a local file, because a network directory may hang, and LMDB cannot reuse old pages
+    /// while a read transaction is open.
     ///
-    /// - Parameters:
-    ///   - path: Appears when it is whole.
-    ///   - directory: Where the file of this node is for a while.
-    ///   - seal: See ``BackupWriter/finish(seal:schema:)``.
-    ///   - spareByteCount: What must stay free beside the draft: a node takes no writes when its disk is nearly full.
-    /// - Throws: ``ScratchTooSmall``; what ``writeSnapshot(to:isCancelled:attachment:)`` and ``BackupWriter`` throw.
+    /// - Parameter path: The backup file, which appears only once it is complete.
+    /// - Parameter directory: The directory for the temporary local file.
+    /// - Parameter seal: See ``BackupWriter/finish(seal:schema:)``.
+    /// - Parameter spareByteCount: The disk space that must stay free in `directory`, since a node refuses writes when
+    ///   its disk is nearly full.
+    /// - Throws: ``InsufficientScratchSpace``, or any error of ``writeSnapshot(to:isCancelled:attachment:)`` and
+    ///   ``BackupWriter``.
     package func saveBackup(to path: String, through directory: String, seal: SealKey?, sparing spareByteCount: Int) throws -> SnapshotSummary {
         let statistics = try environment.statistics()
         let copyCount = path.hasPrefix("\(directory)/") ? 2 : 1
-        try ScratchTooSmall.check(directory, for: copyCount * (statistics.usedBytes - statistics.freeBytes), sparing: spareByteCount)
+        try InsufficientScratchSpace.check(directory, for: copyCount * (statistics.usedBytes - statistics.freeBytes), keepingFree: spareByteCount)
         let draft = "\(directory)/scheduled"
         defer { unlink(draft) }
-        // Before the image: a rotation may drop keys that it still needs.
+        // Copy the keyring before writing the image, since a key rotation may drop keys that the image still needs.
         let keyring = keyring.copy()
         try writeSnapshot(to: draft) { _ in [] }
         let image = try SnapshotInput(path: draft)
@@ -62,7 +64,8 @@ extension Transition {
         return .done
     }
 
-    /// Once the ``SealRecord`` knows a node's seals. What it told before would keep a root key beyond its rotation.
+    /// Drops a node's entry once the ``SealRecord`` has its seals. Otherwise the entry would preserve a root key after
+    /// its rotation.
     mutating func forgetRootSeal(of node: NodeID, in txn: inout WriteTransaction) throws {
         var record = try store.backups(in: txn)
         guard !record.seals.isEmpty else { return }

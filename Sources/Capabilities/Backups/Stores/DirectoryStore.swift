@@ -4,15 +4,15 @@ internal import FoundationEssentials
 internal import Glibc
 internal import State
 
-/// Snapshots in a directory that the nodes share.
+/// Stores snapshots in a directory that the nodes share.
 struct DirectoryStore: SnapshotStore {
     let address: String
-    let doubt = "is its directory the same on every node, and mounted?"
-    let restBetweenLooks = Swift.Duration.seconds(4)
+    let missingSnapshotHint = "is its directory the same on every node, and mounted?"
+    let probeInterval = Swift.Duration.seconds(4)
 
-    func reach() async throws {
+    func checkReachable() async throws {
         try await SharedDirectory.check {
-            // The dot finds out what is no directory.
+            // The trailing dot makes the check fail if the path is not a directory.
             guard access("\(address)/.", R_OK | W_OK | X_OK) == 0 else {
                 let advice =
                     switch errno {
@@ -26,19 +26,19 @@ struct DirectoryStore: SnapshotStore {
     }
 
     func has(_ name: String) async throws -> Bool {
-        try await reach()
+        try await checkReachable()
         return try await SharedDirectory.check { access(address(of: name), F_OK) == 0 }
     }
 
-    func list(_ beginning: String) async throws -> [(name: String, byteCount: Int)] {
+    func list(_ prefix: String) async throws -> [(name: String, byteCount: Int)] {
         try await SharedDirectory.check {
             guard let names = try? FileManager.default.contentsOfDirectory(atPath: address) else {
                 throw CommandFailure(description: "cannot read the snapshot-directory '\(address)'; create the directory, or mount its file system")
             }
-            return names.filter { $0.hasPrefix(beginning) }.compactMap { name in
-                var facts = stat()
+            return names.filter { $0.hasPrefix(prefix) }.compactMap { name in
+                var status = stat()
                 // The leader may have deleted it just now.
-                return stat(address(of: name), &facts) == 0 ? (name, facts.st_size) : nil
+                return stat(address(of: name), &status) == 0 ? (name, status.st_size) : nil
             }
         }
     }
@@ -51,6 +51,7 @@ struct DirectoryStore: SnapshotStore {
 
     func delete(_ name: String) async throws { try await SharedDirectory.work { try DurableFile.remove(address(of: name)) } }
 
-    /// A draft that a crash has left is listed like any file, and is deleted with the snapshots of its time.
-    func discardUnfinished(_ beginning: String, where isAbandoned: (String) -> Bool) {}
+    /// Does nothing: a partial file left by a crash is listed like any other, and is pruned with the snapshots of the
+    /// same age.
+    func discardUnfinished(_ prefix: String, where isAbandoned: (String) -> Bool) {}
 }

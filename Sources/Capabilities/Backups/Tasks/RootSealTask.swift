@@ -5,22 +5,23 @@ internal import Operator
 internal import Seals
 internal import State
 
-/// Tells the cluster how this node's seal holds the root key, so that the snapshots of every node open with that seal.
+/// Registers the root key as wrapped by this node's seal, so that this seal can open the snapshots of every node.
 ///
-/// Only a cluster at the level of release 0.5 needs it. From release 0.6 on, the `SealRecord` knows the seals of all nodes.
+/// Only a cluster at the level of release 0.5 needs this. From release 0.6 on, the `SealRecord` has the seals of all
+/// nodes.
 struct RootSealTask: Sendable {
     let node: NodeContext
 
     private var level: FeatureLevel { node.member.node.board.featureLevel }
 
-    /// Until it is cancelled, or the level has risen.
+    /// Runs until it is cancelled or the cluster reaches level `v0_6`.
     func run() async {
         while level < .v0_6 {
             var pause = Swift.Duration.milliseconds(250)
             do {
-                if try await announce() { pause = .seconds(1) }
+                if try await registerSeal() { pause = .seconds(1) }
             } catch {
-                // Others tell of a cluster that takes no writes.
+                // Debug level only: a cluster that accepts no writes is reported elsewhere.
                 node.logger.debug("the seals are not up to date", metadata: ["error": "\(error)"])
                 pause = .seconds(2)
             }
@@ -28,8 +29,8 @@ struct RootSealTask: Sendable {
         }
     }
 
-    /// - Returns: Whether that was needed.
-    private func announce() async throws -> Bool {
+    /// - Returns: Whether the seal had to be registered.
+    private func registerSeal() async throws -> Bool {
         let (id, store) = (node.member.node.id, node.store)
         let notice = BackupRecord.NodeSeal(node: id, seal: store.keyring.rootSeal)
         guard level == .v0_5, try store.seals().own[id] == nil, try !store.backups().seals.contains(notice) else { return false }

@@ -2,45 +2,45 @@ internal import CommandLine
 internal import NIOCore
 internal import NIOPosix
 
-/// Calls for a directory of another machine, which may not answer for long: nobody else shall wait for it.
+/// Runs file operations for a network directory on dedicated threads, so that a hung mount blocks nothing else.
 enum SharedDirectory {
-    /// Until a directory is said not to answer.
-    private static let patience = TimeAmount.seconds(10)
-    private static let checks = thread()
-    private static let works = thread()
+    /// How long a check waits before it reports that the directory does not answer.
+    private static let timeout = TimeAmount.seconds(10)
+    private static let checkThread = makeThread()
+    private static let workThread = makeThread()
 
-    private static func thread() -> NIOThreadPool {
+    private static func makeThread() -> NIOThreadPool {
         let pool = NIOThreadPool(numberOfThreads: 1)
         pool.start()
         return pool
     }
 
-    /// A quick look.
+    /// Runs a short operation with a timeout.
     ///
-    /// - Throws: ``CommandFailure`` if there is no answer; what `body` throws.
+    /// - Throws: ``CommandFailure`` on timeout, or any error of `body`.
     static func check<Result: Sendable>(_ body: @escaping @Sendable () throws -> Result) async throws -> Result {
         let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
-        let end = eventLoop.makePromise(of: Result.self)
-        let timer = eventLoop.scheduleTask(in: patience) {
-            end.fail(CommandFailure(description: "the snapshot-directory does not answer; is the machine that has it up?"))
+        let promise = eventLoop.makePromise(of: Result.self)
+        let timer = eventLoop.scheduleTask(in: timeout) {
+            promise.fail(CommandFailure(description: "the snapshot-directory does not answer; is the machine that has it up?"))
         }
         defer { timer.cancel() }
-        return try await run(on: checks, end, body)
+        return try await run(on: checkThread, promise, body)
     }
 
-    /// One work after the other. Returns early when the task is cancelled, and the work goes on.
+    /// Runs long operations one at a time. If the task is cancelled, this returns early while the operation continues.
     static func work<Result: Sendable>(_ body: @escaping @Sendable () throws -> Result) async throws -> Result {
-        try await run(on: works, MultiThreadedEventLoopGroup.singleton.next().makePromise(), body)
+        try await run(on: workThread, MultiThreadedEventLoopGroup.singleton.next().makePromise(), body)
     }
 
     private static func run<Result: Sendable>(
-        on thread: NIOThreadPool, _ end: EventLoopPromise<Result>, _ body: @escaping @Sendable () throws -> Result
+        on thread: NIOThreadPool, _ promise: EventLoopPromise<Result>, _ body: @escaping @Sendable () throws -> Result
     ) async throws -> Result {
         try await withTaskCancellationHandler {
-            thread.submit { _ in end.completeWith(Swift.Result(catching: body)) }
-            return try await end.futureResult.get()
+            thread.submit { _ in promise.completeWith(Swift.Result(catching: body)) }
+            return try await promise.futureResult.get()
         } onCancel: {
-            end.fail(CancellationError())
+            promise.fail(CancellationError())
         }
     }
 }

@@ -7,18 +7,18 @@ internal import Seals
 internal import State
 internal import Synchronization
 
-/// The scheduled snapshots, in the store that the nodes of a cluster share. Safe from any thread.
+/// Manages the scheduled snapshots in the store that the nodes of a cluster share. Thread-safe.
 final class SharedSnapshots: Sendable {
-    /// What a restore brought back that was made for a proof.
+    /// The result of a test restore.
     struct Proof: Codable, Sendable {
         var file: String
         var secrets: Int
         var values: Int
     }
 
-    /// The cluster stores a failure as text, in which other nodes recognize these words.
+    /// The cluster stores a failure as text, and other nodes match on these words.
     static let noDirectory = "this node has no snapshot-directory"
-    /// What a finding advises before its command, where a node lacks the setting.
+    /// The advice that a finding puts before its command if a node lacks the setting.
     static let directoryAdvice =
         "Set snapshot-directory or snapshot-url to the same place on every node, and restart each node "
         + "(with the Helm chart, only set backups.s3.url or backups.existingClaim). Then: "
@@ -26,12 +26,12 @@ final class SharedSnapshots: Sendable {
     let store: StateStore
     let settings: BackupSettings
     private let logger: Logger
-    /// Why this node could not clean up when it last saved, and the time of that snapshot.
+    /// Why cleanup failed during this node's last save, and the time of that snapshot.
     private let pruningFailure = Mutex<(at: Timestamp, reason: String)?>(nil)
 
     init(store: StateStore, settings: BackupSettings, logger: Logger) { (self.store, self.settings, self.logger) = (store, settings, logger) }
 
-    /// Nil before the first schedule.
+    /// Returns the naming scheme of the current or most recent schedule; nil if there has never been one.
     private func names(_ backups: BackupRecord) -> SnapshotName? {
         backups.scheduledAt.map { SnapshotName(cluster: store.keyring.clusterID, scheduledAt: $0) }
     }
@@ -39,7 +39,7 @@ final class SharedSnapshots: Sendable {
     /// The name of the snapshot that the cluster saved last; nil before the first.
     private func newest(_ backups: BackupRecord) -> String? { backups.saves.doneAt.flatMap { names(backups)?.text(at: $0) } }
 
-    private func place() throws -> any SnapshotStore {
+    private func requireSnapshotStore() throws -> any SnapshotStore {
         guard let place = settings.store else {
             throw CommandFailure(
                 description: "\(Self.noDirectory) and no snapshot-url; name the same place in the configuration of every node, and restart it")
@@ -47,61 +47,63 @@ final class SharedSnapshots: Sendable {
         return place
     }
 
-    /// Whether this node can take its turn, and sees what the others have saved.
+    /// Checks that this node could save a snapshot as the leader, and that it sees the newest one.
     ///
-    /// - Throws: ``CommandFailure``, which says why not.
-    func check(_ backups: BackupRecord) async throws { if let missing = try await look(backups) { throw missing } }
+    /// - Throws: ``CommandFailure`` with the reason.
+    func check(_ backups: BackupRecord) async throws { if let missing = try await probeNewest(backups) { throw missing } }
 
-    /// - Returns: What to say if the store answers, and lacks the newest snapshot.
-    private func look(_ backups: BackupRecord) async throws -> CommandFailure? {
-        let place = try place()
+    /// - Returns: An error to report if the store answers but lacks the newest snapshot; otherwise nil.
+    private func probeNewest(_ backups: BackupRecord) async throws -> CommandFailure? {
+        let snapshotStore = try requireSnapshotStore()
         guard let name = newest(backups) else {
-            try await place.reach()
+            try await snapshotStore.checkReachable()
             return nil
         }
-        if try await place.has(name) { return nil }
-        return CommandFailure(description: "the newest snapshot is not here, '\(place.address(of: name))'; \(place.doubt)")
+        if try await snapshotStore.has(name) { return nil }
+        return CommandFailure(description: "the newest snapshot is not here, '\(snapshotStore.address(of: name))'; \(snapshotStore.missingSnapshotHint)")
     }
 
-    /// Saves the state as it is here, reads the snapshot back, and deletes those that are too many.
+    /// Saves this node's current state, reads the snapshot back, and deletes snapshots beyond the retention count.
     func save(_ backups: BackupRecord, at time: Timestamp) async throws -> SnapshotReport {
         do {
             // A snapshot in the wrong place is better than none.
-            if let missing = try await look(backups) { logger.warning("\(missing)") }
+            if let missing = try await probeNewest(backups) { logger.warning("\(missing)") }
         } catch let unreadable as CommandFailure {
             // The last snapshot may be unreadable in a store that works, for example because its key is disabled.
-            guard (try? await place().reach()) != nil else { throw unreadable }
+            guard (try? await requireSnapshotStore().checkReachable()) != nil else { throw unreadable }
             logger.warning("\(unreadable)")
         }
         guard let schedule = backups.schedule, let names = names(backups) else {
             throw CommandFailure(description: "the schedule of snapshots has ended")
         }
-        let (place, name, count) = (try place(), names.text(at: time), Int(schedule.keptCount))
-        // Only older ones: a node that has lost the leadership must not cut the upload of the next leader.
-        let unfinished = await cleanUp { try await place.discardUnfinished(names.prefix) { names.isOwn($0) && $0 < name } }
-        // Whoever keeps fewer from now on perhaps does so because the disk is full. What a failed try has left takes no good snapshot's place.
-        if let last = newest(backups) { _ = await cleanUp { try await deleteOld(names, in: place, keeping: count, upTo: min(last, name)) } }
+        let (snapshotStore, name, count) = (try requireSnapshotStore(), names.text(at: time), Int(schedule.keptCount))
+        // Discard only older uploads: a node that has lost the leadership must not abort the next leader's upload.
+        let unfinished = await cleanUp { try await snapshotStore.discardUnfinished(names.prefix) { names.isOwn($0) && $0 < name } }
+        // Prune before saving too, since the operator may have lowered the count because the disk is full. Leftovers of
+        // a failed attempt do not count as kept.
+        if let last = newest(backups) { _ = await cleanUp { try await deleteOld(names, in: snapshotStore, keeping: count, upTo: min(last, name)) } }
         try Task.checkCancellation()
-        let summary = try await place.save(name) { [store, settings] path in
+        let summary = try await snapshotStore.save(name) { [store, settings] path in
             try store.saveBackup(
                 to: path, through: DataDirectory(path: settings.dataDirectory).snapshotDirectory,
                 seal: store.keyring.seals.map(\.label) == [.first] ? try SealKey(keyFile: settings.sealKeyFile) : nil,
                 sparing: settings.reserveFreeByteCount)
         }
-        let old = await cleanUp { try await deleteOld(names, in: place, keeping: count, upTo: name) }
+        let old = await cleanUp { try await deleteOld(names, in: snapshotStore, keeping: count, upTo: name) }
         pruningFailure.withLock { $0 = (old ?? unfinished).map { (time, $0) } }
-        return SnapshotReport(summary, file: place.address(of: name))
+        return SnapshotReport(summary, file: snapshotStore.address(of: name))
     }
 
-    private func deleteOld(_ names: SnapshotName, in place: any SnapshotStore, keeping count: Int, upTo newest: String) async throws {
+    private func deleteOld(_ names: SnapshotName, in snapshotStore: any SnapshotStore, keeping count: Int, upTo newest: String) async throws {
         var failures: [CommandFailure] = []
         let deadline = ContinuousClock.now + .seconds(10)
-        for name in names.obsolete(of: try await place.list(names.prefix).map(\.name), keeping: count, upTo: newest) {
+        for name in names.obsolete(of: try await snapshotStore.list(names.prefix).map(\.name), keeping: count, upTo: newest) {
             do {
-                try await place.delete(name)
-                logger.info("deleted an old snapshot", metadata: ["file": "\(place.address(of: name))"])
+                try await snapshotStore.delete(name)
+                logger.info("deleted an old snapshot", metadata: ["file": "\(snapshotStore.address(of: name))"])
             } catch let failure as CommandFailure {
-                // One snapshot that cannot be deleted must not keep the others, but a store that refuses all, or hangs, must not delay the save.
+                // One undeletable snapshot must not stop pruning, but a store that refuses everything or hangs must not
+                // delay the save.
                 failures.append(failure)
                 if failures.count == 10 || .now > deadline { break }
             }
@@ -109,7 +111,7 @@ final class SharedSnapshots: Sendable {
         if let first = failures.first { throw first }
     }
 
-    /// - Returns: Why the work failed, which is no reason not to save.
+    /// - Returns: The error text if the cleanup failed. Such a failure does not prevent saving.
     private func cleanUp(_ work: () async throws -> Void) async -> String? {
         do {
             try await work()
@@ -120,18 +122,18 @@ final class SharedSnapshots: Sendable {
         }
     }
 
-    /// Only on the node that saved the newest snapshot.
+    /// Reports a failed cleanup, but only on the node that saved the newest snapshot.
     func pruningFindings(_ backups: BackupRecord) -> [Finding] {
         guard let schedule = backups.schedule, let (time, reason) = pruningFailure.withLock({ $0 }), time == backups.saves.doneAt else { return [] }
         return [
             Finding(
                 "backup-not-pruned", .warning, text: "Old snapshots or unfinished uploads pile up: \(reason).",
-                advice: "Fix the cause. The leader retries with each snapshot, every \(Duration.text(Int64(schedule.intervalSeconds))).")
+                advice: "Fix the cause. The leader retries with each snapshot, every \(DurationText.text(Int64(schedule.intervalSeconds))).")
         ]
     }
 
-    /// Restores the newest beside this node's data, and looks whether all is there.
-    func prove(_ backups: BackupRecord) async throws -> Proof {
+    /// Restores the newest snapshot into scratch space in this node's data directory, and checks that it is complete.
+    func testRestore(_ backups: BackupRecord) async throws -> Proof {
         try await check(backups)
         guard let name = newest(backups) else {
             let cause =
@@ -142,13 +144,14 @@ final class SharedSnapshots: Sendable {
                 }
             throw CommandFailure(description: "the cluster has saved no snapshot yet; \(cause)")
         }
-        let snapshot = try await place().fetch(name)
+        let snapshot = try await requireSnapshotStore().fetch(name)
         do {
             let sealed = try await SharedDirectory.work { try Backup.keyrings(path: snapshot.path) }
-            let key = await SealKeys(keyFile: settings.sealKeyFile, clusterID: store.keyring.clusterID).key(
+            let key = await SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: store.keyring.clusterID).key(
                 among: store.keyring.seals, opening: sealed)
             return try await SharedDirectory.work { [store, settings] in
-                // As a restore does. A node that joined later, or has only shares, takes the cluster's keys.
+                // Open it with a seal, as a real restore does. A node that joined later, or has only shares, falls back
+                // to the cluster's keys.
                 let backup = try Backup(path: snapshot.path, seal: key, else: store.keyring)
                 let result = try backup.drill(in: settings.dataDirectory, sparing: settings.reserveFreeByteCount, schema: store.schema)
                 return Proof(file: snapshot.address, secrets: result.secrets, values: result.values)

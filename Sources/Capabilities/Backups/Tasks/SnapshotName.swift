@@ -3,25 +3,25 @@ internal import Encodings
 internal import Files
 internal import State
 
-/// What scheduled snapshots are called: `conclave-0123abcd-697e0a00-20260131T235959Z.snapshot`, by cluster, the beginning of their schedule, and time,
-/// so that names are in the order of time.
+/// The naming scheme of scheduled snapshots: `conclave-0123abcd-697e0a00-20260131T235959Z.snapshot`. The parts are the
+/// cluster ID, the start of the schedule and the save time, so names sort chronologically.
 ///
-/// The beginning tells the snapshots of a cluster from those of one that was restored from them, which has the same id.
-/// Whatever else lies in their directory is somebody else's.
+/// The schedule's start distinguishes a cluster's snapshots from those of a restored copy, which has the same ID. Other
+/// files in the directory are left alone.
 struct SnapshotName {
-    /// How the names of one schedule begin.
+    /// The name prefix of one schedule's snapshots.
     let prefix: String
     private static let suffix = ".snapshot"
 
     init(cluster: String, scheduledAt: Timestamp) {
-        prefix = Self.beginning(cluster: cluster) + String(scheduledAt.millisecondsSince1970 / 1_000, radix: 16) + "-"
+        prefix = Self.commonPrefix(cluster: cluster) + String(scheduledAt.millisecondsSince1970 / 1_000, radix: 16) + "-"
     }
 
-    /// How the names of all schedules of a cluster begin; without one, those of all clusters.
-    static func beginning(cluster: String?) -> String { "conclave-" + (cluster.map { "\($0.prefix(8))-" } ?? "") }
+    /// Returns the name prefix for all schedules of a cluster, or for all clusters if `cluster` is nil.
+    static func commonPrefix(cluster: String?) -> String { "conclave-" + (cluster.map { "\($0.prefix(8))-" } ?? "") }
 
-    /// Whether the newest of these snapshots can stand for all: they are of one cluster, and no earlier schedule went on after its own began.
-    /// Otherwise it may be of a restored copy, which ran beside the original.
+    /// Whether `newest` supersedes all of these snapshots: they belong to one cluster, and no earlier schedule saved
+    /// one after its schedule started. Otherwise it may come from a restored copy that ran alongside the original.
     static func isSuccessor(_ newest: String, of names: [String]) -> Bool {
         func origin(_ name: String) -> (cluster: Substring?, scheduledAt: Int64) {
             let parts = name.split(separator: "-").dropFirst()
@@ -39,23 +39,23 @@ struct SnapshotName {
         return prefix + time.filter { $0 != ":" && $0 != "-" } + "Z" + Self.suffix
     }
 
-    /// Those to delete: older than the oldest that is kept, drafts that a crash left included.
+    /// Returns the files to delete: those older than the oldest kept snapshot, including partial files left by a crash.
     ///
-    /// - Parameters:
-    ///   - names: Of all files of the directory.
-    ///   - newest: The newest that counts. A later one is of a clock that was wrong, and would keep the place of a good one.
+    /// - Parameter names: All file names in the directory.
+    /// - Parameter newest: The newest snapshot that counts. A later name comes from a wrong clock, and must not
+    ///   displace a good snapshot.
     func obsolete(of names: [String], keeping count: Int, upTo newest: String) -> [String] {
         let kept = names.filter { isOwn($0) && $0 <= newest }.sorted().suffix(count)
         guard let oldest = kept.first else { return [] }
         return names.filter { name in
-            let file = DurableFile.file(ofDraft: name) ?? name
+            let file = DurableFile.targetName(ofTemporary: name) ?? name
             return isOwn(file) && file < oldest
         }
     }
 
-    /// When a snapshot of any schedule and cluster was saved, as RFC 3339; nil for another file.
+    /// Returns the save time in the name of a snapshot of any schedule and cluster, as RFC 3339; nil for other files.
     static func time(in name: String) -> String? {
-        guard name.hasPrefix(beginning(cluster: nil)), name.hasSuffix(suffix) else { return nil }
+        guard name.hasPrefix(commonPrefix(cluster: nil)), name.hasSuffix(suffix) else { return nil }
         let time = name.dropLast(suffix.count).suffix(16)
         guard isTime(time) else { return nil }
         var digits = time.filter(\.isNumber).makeIterator()

@@ -5,10 +5,10 @@ internal import Telemetry
 
 internal import struct Raft.NodeID
 
-/// Saves and proves the scheduled snapshots, where this node leads: see ``SnapshotPlan``.
+/// Saves and test-restores the scheduled snapshots while this node is the leader. See ``SnapshotPlan``.
 struct SnapshotTask: LeaderTask {
-    /// Between looks at the schedule.
-    private static let pause = Swift.Duration.seconds(1)
+    /// The delay between checks of the schedule.
+    private static let pollInterval = Swift.Duration.seconds(1)
 
     let node: NodeID
     let snapshots: SharedSnapshots
@@ -19,25 +19,26 @@ struct SnapshotTask: LeaderTask {
         var leadingSince = WallClock.now
         while !Task.isCancelled {
             let now = WallClock.now
-            // A clock may be set back.
+            // The clock may have been set back.
             leadingSince = min(leadingSince, now)
-            // A snapshot is named by its time, and takes the place of an older one.
+            // Require a confirmed clock, because a snapshot is named by its time and displaces an older one.
             guard clock.verdict(on: now) == .confirmed, let backups = try? snapshots.store.backups(),
                 let work = SnapshotPlan.next(backups, at: now, leadingSince: leadingSince)
             else {
-                await state.rest(Self.pause)
+                await state.sleep(Self.pollInterval)
                 continue
             }
-            guard let news = await perform(work, backups, at: now) else { return }
-            // Until the cluster takes it down, it looks due. Done again and again, new snapshots would push out all the older ones.
-            while (try? await state.propose(.backups(news), at: now)) == nil, !Task.isCancelled {
-                await state.rest(Self.pause)
+            guard let resultCommand = await perform(work, backups, at: now) else { return }
+            // Retry until the result is committed. Otherwise the job would still look due, and repeated saves would
+            // push out all older snapshots.
+            while (try? await state.propose(.backups(resultCommand), at: now)) == nil, !Task.isCancelled {
+                await state.sleep(Self.pollInterval)
             }
             await state.waitUntilVisibleOrStalled()
         }
     }
 
-    /// - Returns: What came of it; nil if this node no longer leads.
+    /// - Returns: The command that records the result; nil if this node is no longer the leader.
     private func perform(_ work: BackupWork, _ backups: BackupRecord, at now: Timestamp) async -> BackupCommand? {
         do {
             switch work {
@@ -47,7 +48,7 @@ struct SnapshotTask: LeaderTask {
                     "saved a snapshot and read it back",
                     metadata: ["file": "\(report.file)", "secrets": "\(report.secrets)", "bytes": "\(report.bytes)"])
             case .proof:
-                let proof = try await snapshots.prove(backups)
+                let proof = try await snapshots.testRestore(backups)
                 logger.notice(
                     "restored the newest snapshot as a test",
                     metadata: ["file": "\(proof.file)", "secrets": "\(proof.secrets)", "values": "\(proof.values)"])

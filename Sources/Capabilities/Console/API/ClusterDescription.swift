@@ -4,7 +4,7 @@ internal import Replicas
 internal import State
 internal import Telemetry
 
-/// The answer of DescribeCluster. It waits for no majority and dials no region.
+/// The answer of DescribeCluster. Building it needs no quorum and contacts no other region.
 struct ClusterDescription: Encodable {
     struct PairedRegion: Encodable {
         let region: String
@@ -18,7 +18,7 @@ struct ClusterDescription: Encodable {
 
     init(_ status: ClusterStatus, _ store: StateStore) throws {
         var status = status
-        // Hashes are of the data of all accounts, and the caller has one.
+        // Hide the state hashes: they cover the data of all accounts, and the caller belongs to only one.
         for index in status.nodes.indices {
             status.nodes[index].stateHash = nil
             status.nodes[index].stateHashIndex = nil

@@ -5,18 +5,20 @@ internal import NIOCore
 
 /// Serves the console's files under `/console`.
 ///
-/// The files are the same for everybody and hold nothing of the cluster but its region. The pages sign their calls as any client does.
+/// The files are the same for every user and reveal nothing about the cluster except its region. The pages sign their
+/// calls like any other client.
 final class ConsoleSite: Site {
     private static let root = "/console"
     private static let types = ["html": "text/html", "css": "text/css", "js": "text/javascript", "svg": "image/svg+xml"]
 
-    /// Nothing runs or loads but these files. With trusted types and no policy that makes any, no text can become markup.
+    /// Allows only these files to run or load. Requiring trusted types while allowing no policy to create them means
+    /// that no text can become markup.
     private static let contentPolicy = """
         default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; \
         frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'
         """
 
-    /// These mean nothing on a script, and most files are scripts.
+    /// Omitted for scripts, where these headers have no effect; most files are scripts.
     private static let documentHeaders = [
         HTTPHeader("Content-Security-Policy", contentPolicy),
         HTTPHeader("X-Frame-Options", "DENY"),
@@ -32,7 +34,7 @@ final class ConsoleSite: Site {
 
     private let byPath: [String: HTTPResponse]
 
-    /// - Parameter region: A browser must know it before it can sign anything.
+    /// - Parameter region: The cluster's region, which a browser needs before it can sign requests.
     init(region: String) {
         var byPath = ["\(Self.root)/region": Self.response(region)]
         var file: UnsafePointer<ConsoleFile> = console_files()
@@ -55,7 +57,7 @@ final class ConsoleSite: Site {
         return .now(byPath[path] ?? Self.response("There is no such page. The console is at \(Self.root).\n", status: 404))
     }
 
-    /// Whether somebody has typed the node's address. AWS's clients never ask for HTML.
+    /// Whether the request comes from a browser that opened the node's address. AWS's clients never ask for HTML.
     private static func isFromBrowser(_ request: borrowing HTTPRequest) -> Bool {
         (request.methodIs("GET") || request.methodIs("HEAD")) && request.query.isEmpty && request.header("accept")?.hasPrefix("text/html") == true
     }
@@ -69,6 +71,6 @@ final class ConsoleSite: Site {
     private static func response(_ text: String, type: String? = nil, status: UInt16 = 200) -> HTTPResponse {
         HTTPResponse(
             status: status, contentType: "\(type ?? "text/plain"); charset=utf-8", headers: type == types["js"] ? headers : headers + documentHeaders,
-            body: ByteBuffer(string: text), holdsSecrets: false, isFromStranger: status != 200)
+            body: ByteBuffer(string: text), holdsSecrets: false, isUnauthenticated: status != 200)
     }
 }

@@ -2,25 +2,25 @@ internal import API
 internal import NIOCore
 
 extension Service {
-    /// The console's part of the service `conclave`, which has what AWS has no calls for.
+    /// The console's part of the service `conclave`, which holds the operations that AWS has no equivalent for.
     static let conclaveCluster = Service(
-        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [DescribeCluster.self], writes: .behindBarrier,
+        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [DescribeCluster.self], writes: .afterBarrier,
         recorded: RecordedParameters(""), secretMembers: [], components: [ClusterDescriber.self])
 }
 
-/// Gives ``DescribeCluster`` its answer. One for each node.
+/// Produces the answer for ``DescribeCluster``. Each node has one instance.
 final class ClusterDescriber: Component {
     fileprivate let describe: @Sendable () async throws -> [UInt8]
 
-    /// - Parameter describe: Makes the JSON of a ``ClusterDescription``.
+    /// - Parameter describe: Returns a ``ClusterDescription`` as JSON.
     init(describe: @escaping @Sendable () async throws -> [UInt8]) { self.describe = describe }
 
     func everySecond() {}
 }
 
-/// The nodes and the paired regions, as the node that is asked sees them now.
+/// Describes the nodes and the paired regions as the answering node sees them now.
 ///
-/// Only the decision about the caller needs a majority, and as a ``StaleRead`` not even that.
+/// Only authorizing the caller needs a quorum, and a ``StaleRead`` skips even that.
 enum DescribeCluster: Operation {
     static let name = "DescribeCluster"
     static let cost = CostClass.status

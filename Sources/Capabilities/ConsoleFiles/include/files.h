@@ -1,10 +1,10 @@
 #pragma once
 
-/// A file of the console: its path below /console/, and its text.
+/// A console file: its path below /console/, and its contents.
 typedef struct {
     const char *path;
     const unsigned char *text;
 } ConsoleFile;
 
-/// All of them. Behind the last one stands one without a path.
+/// Returns all console files as an array, terminated by an entry with a NULL path.
 const ConsoleFile *console_files(void);

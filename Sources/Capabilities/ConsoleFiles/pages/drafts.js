@@ -1,23 +1,27 @@
-// Back, Escape and the end of a session lose nothing that was typed, and no key that is shown only once.
+// Protects unsaved input, and keys that are shown only once, from Back, Escape and the end of a session.
 //
-// What would be lost has the attribute `data-unsaved`. It is kept in memory and out of the page, for the person who typed it.
+// Elements with such content have the attribute `data-unsaved`. They are kept in memory, detached from the page, and
+// restored only for the same user.
 
 import { IDLE_LIMIT, session } from "./api/session.js";
 import { button, say } from "./ui/actions.js";
 import { h, notice } from "./ui/dom.js";
 
 const UNSAVED = "[data-unsaved]";
-/** The elements of pages that were left, by address. */
+/** The elements of pages that were left with unsaved input, by URL hash. */
 const pages = new Map();
 let dialogs = [];
-/** Whose input this is, the address of the page that is shown, and the timer that ends the wait for the next session. */
+/**
+ * The ARN of the user who owns the drafts, the URL hash of the displayed page, and the timer that discards the drafts
+ * if no new session begins.
+ */
 let owner, shownAt, timer;
 let isLeaving = false;
 
 export const isTypedIn = (element) => element.matches(UNSAVED) || Boolean(element.querySelector(UNSAVED));
 const openDialogs = () => [...document.querySelectorAll("dialog[open]")];
 
-/** A form may be saved after its page was left. */
+/** Drops drafts that have no unsaved input left, since a form's save can complete after its page was left. */
 function dropSaved() {
   for (const [address, elements] of pages) if (!elements.some(isTypedIn)) pages.delete(address);
 }
@@ -27,14 +31,14 @@ function keep(main, address) {
   if (isTypedIn(main)) pages.set(address, [...main.children].filter((child) => !child.matches(".draft")));
 }
 
-/** The address has changed, and the page of the old one is still shown. */
+/** Call when the URL has changed but the old page, at `address`, is still displayed. */
 export function leave(address) {
   if (!isLeaving) shownAt = address;
   isLeaving = true;
   for (const dialog of openDialogs()) if (!isTypedIn(dialog)) dialog.close();
 }
 
-/** Just before the page at `address` takes the place of the one in `main`. */
+/** Call just before the page at `address` replaces the one in `main`. */
 export function turnPage(main, address) {
   if (isLeaving) keep(main, shownAt);
   pages.delete(address);
@@ -48,14 +52,17 @@ function draftNotice(rebuild) {
   return element;
 }
 
-/** Something has changed, so the page is due to be built anew. Tells whether it must stay for the sake of its input. */
+/**
+ * Call when the page is due to be rebuilt. Returns true, and shows a notice, if the page must stay because it has
+ * unsaved input.
+ */
 export function holdPage(main, rebuild) {
   if (isLeaving || !isTypedIn(main)) return false;
   if (!main.querySelector(".draft")) main.firstChild.after(draftNotice(rebuild));
   return true;
 }
 
-/** The page that was left at this address with input, if there is one. */
+/** Returns the draft page for this address, or undefined if there is none. */
 export function pageAt(address, rebuild) {
   const main = document.querySelector("main");
   if (isLeaving) keep(main, shownAt);
@@ -70,7 +77,7 @@ function dropAll() {
   dialogs = [];
 }
 
-/** The session has ended. Tells whether something is kept, which lasts no longer than an idle session would. */
+/** Call when the session ends. Returns whether any draft is kept. Drafts are discarded after the idle timeout. */
 export function suspend(main, keepsInput) {
   keep(main, isLeaving ? shownAt : location.hash);
   dialogs.push(...openDialogs().filter(isTypedIn));
@@ -94,7 +101,7 @@ export function resume() {
 
 function holdDialog(event) {
   const dialog = openDialogs().at(-1);
-  // A phone's Back button sends no key, and would close the dialog at the second press.
+  // A phone's Back button sends no key event, and a second press would close the dialog.
   dialog?.setAttribute("closedby", isTypedIn(dialog) ? "none" : "closerequest");
   if (!dialog || !isTypedIn(dialog)) return;
   event.preventDefault();
@@ -106,7 +113,7 @@ addEventListener("input", ({ target }) => {
   const place = target.closest("form, dialog");
   if (place) place.dataset.unsaved ??= "";
 });
-// A browser lets a page refuse "cancel" only once in a row, but the key every time.
+// Browsers do not let a page block "cancel" twice in a row, but the Escape keydown can be blocked every time.
 addEventListener("keydown", (event) => event.key === "Escape" && holdDialog(event));
 addEventListener("cancel", (event) => event.target.matches("dialog") && holdDialog(event), { capture: true });
 addEventListener("beforeunload", (event) => {

@@ -1,4 +1,4 @@
-// What stands around every page, and which page an address means.
+// The application shell around every page, and the router that maps URLs to pages.
 
 import { reachNode } from "./api/client.js";
 import { forgetRights, rightsKnown } from "./api/rights.js";
@@ -13,7 +13,10 @@ import { heading, link, tabs } from "./ui/layout.js";
 import { problem } from "./ui/problem.js";
 import { say, toast } from "./ui/toast.js";
 
-/** By the first part of the address: the entry of the menu, the file, and its function, which takes the other parts. */
+/**
+ * Maps the first URL segment to the menu entry, the module, and its page function, which receives the remaining
+ * segments.
+ */
 const PAGES = new Map([
   ["", ["overview", "overview/overview.js", "overviewPage"]],
   ["secrets", ["secrets", "secrets/list.js", "listPage"]],
@@ -53,7 +56,7 @@ export function open() {
   return show();
 }
 
-/** Tells whether something typed is kept. */
+/** Clears the page when the session ends. Returns whether unsaved input is kept. */
 export function close(keepsInput) {
   lastRequest++;
   const isKept = drafts.suspend(main, keepsInput);
@@ -63,7 +66,7 @@ export function close(keepsInput) {
   return isKept;
 }
 
-/** A browser never retries a file that has failed to load, so the node is tried first. */
+/** Imports a module. Browsers never retry a failed import, so this first checks that the node is reachable. */
 export async function load(file) {
   if (modules.has(file)) return modules.get(file);
   await reachNode();
@@ -89,7 +92,10 @@ async function build(area, parts) {
 
 const discard = () => show({ discardsInput: true });
 
-/** The old page stays until the new one is whole, so nothing blinks. Somebody may type in it meanwhile. */
+/**
+ * Renders the page for the current URL. The old page stays until the new one is complete, to avoid flicker; the user
+ * may type in it meanwhile.
+ */
 async function show({ discardsInput } = {}) {
   if (!session.arn) return;
   const request = ++lastRequest;
@@ -126,7 +132,7 @@ addEventListener("keydown", (event) => {
 });
 session.addEventListener("outage", () => {
   fill(outage, outageNotice());
-  // Old data must not outlast the notice that calls it old. But what somebody types stays.
+  // Reload after an outage, so that stale data does not outlast its warning, unless the page has unsaved input.
   if (!session.outage && !drafts.isTypedIn(main)) show();
 });
 session.addEventListener("idle", ({ detail: isNear }) => say(isNear && "You will be signed out in two minutes. Press any key to stay."));

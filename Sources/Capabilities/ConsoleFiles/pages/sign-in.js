@@ -1,4 +1,4 @@
-// The page before a session. The frame loads while somebody types.
+// The sign-in page. The application shell (frame.js) loads while the user types.
 
 import { signIn } from "./api/client.js";
 import { authorize, fetchOffer, redeem, takeAttempt } from "./api/oauth.js";
@@ -7,7 +7,10 @@ import { brand, fill, h, notice } from "./ui/dom.js";
 import { field, form, input, submitButton } from "./ui/forms.js";
 import { problem } from "./ui/problem.js";
 
-/** Before the address of a page: sign in with the company's account, unless there is a session, and then go there. */
+/**
+ * URL hash prefix that starts a company sign-in unless a session exists, and then opens the page named by the rest of
+ * the hash.
+ */
 const START = "#sign-in";
 let offer = {};
 let frame;
@@ -49,7 +52,10 @@ async function enter(id, secret, token) {
   }
 }
 
-/** The provider sends people back to the public URL only. A tab with a draft stays, and gets the session from the new one. */
+/**
+ * Starts a company sign-in. The provider redirects only to the public URL. A tab with unsaved input stays open, and
+ * receives the session from a new tab.
+ */
 async function leave(hasDraft) {
   const url = new URL(`${offer.publicUrl}/console${START}${location.hash.slice(1)}`);
   if (hasDraft) open(url, "_blank", "noopener");
@@ -57,7 +63,7 @@ async function leave(hasDraft) {
   else await authorize(offer);
 }
 
-/** Whether the cluster has revoked the session too. */
+/** Shows whether the cluster has also revoked the session. */
 function revocationNotice(revocation, revoke) {
   const place = h(".stack", h("small", "The cluster is revoking the session."));
   const tell = (error) => {
@@ -75,11 +81,11 @@ async function start() {
   const [hash, attempt] = [location.hash, takeAttempt()];
   const answer = !hash.startsWith("#/") && new URLSearchParams(hash.slice(1));
   const isAnswer = answer && answer.has("state");
-  // No code stays in the address, or in the Back button's list.
+  // Remove the authorization code from the URL and the browser history.
   if (isAnswer) history.replaceState(null, "", `/console${attempt?.address ?? ""}`);
   else if (hash.startsWith(START)) history.replaceState(null, "", `/console${hash.replace(START, "#")}`);
 
-  // This answer also sets the clock, before the first call is signed.
+  // This response also sets the clock offset before the first call is signed.
   offer = await fetchOffer();
   try {
     if (isAnswer) await begin(await redeem(answer, attempt));
@@ -99,11 +105,12 @@ session.addEventListener("begin", async () => {
   if (session.arn) frame.open();
 });
 session.addEventListener("end", ({ detail: { reason, isChosen, keepsInput, revocation, revoke } }) => {
-  // After an expiry or a refusal the revocation is only a precaution.
+  // After an expiry or a rejection, revoking is only a precaution, so its result is not shown.
   const outcome = revocation && !keepsInput && revocationNotice(revocation, revoke);
   show([notice(isChosen ? "" : "warn", reason), outcome], frame?.close(keepsInput));
 });
-// A browser may keep a page that was left, and bring it back with the Back button. The session may have ended by then.
+// The back/forward cache may restore this page after the session has ended, so clear it on exit and reload it on
+// return.
 addEventListener("pagehide", ({ persisted }) => persisted && document.body.replaceChildren());
 addEventListener("pageshow", ({ persisted }) => persisted && location.reload());
 start().then(() => showFirst(), showFirst);

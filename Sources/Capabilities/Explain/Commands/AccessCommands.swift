@@ -5,7 +5,7 @@ internal import CommandLine
 internal import IAM
 internal import Operator
 
-/// `conclave access ...`: who may do what, and why; and whose word is taken for who somebody is.
+/// `conclave access ...`: grants and explains access, and registers the keys of trusted identity providers.
 struct AccessCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "access", abstract: "Grant rights to secrets; find out who may do what, and why; register the keys of identity providers.",
@@ -20,7 +20,7 @@ struct AccessCommands: AsyncParsableCommand {
                 Example:
                   conclave access explain --principal app --action GetSecretValue --resource app/db
                 """)
-        @OptionGroup var options: LookOptions
+        @OptionGroup var options: AdminQueryOptions
         @Option(help: "Who would call: the name or ARN of a user or a role, the ARN of a session in a role, or an account's root.")
         var principal: String?
         @Option(help: "The action, in any case: GetSecretValue, get-secret-value or secretsmanager:GetSecretValue. SignIn: a person and a role.")
@@ -43,38 +43,38 @@ struct AccessCommands: AsyncParsableCommand {
             guard let principal, let action, let resource else {
                 throw ValidationError("Give --principal, --action and --resource, or --last-denied.")
             }
-            let question = ExplainAccess(principal: principal, action: action, resource: resource, context: try Self.context(facts))
-            let answer = try await options.connect().explain(question)
+            let query = ExplainAccess(principal: principal, action: action, resource: resource, context: try Self.context(facts))
+            let answer = try await options.connect().explain(query)
             FileHandles.print(options.format == .json ? JSONText.line(answer) : AccessReport(answer).text)
         }
 
         private func explainRefusals() async throws {
-            let (context, lookout) = (try Self.context(facts), try options.connect())
+            let (context, transport) = (try Self.context(facts), try options.connect())
             let search = SearchAuditRecords(
                 principal: principal, secret: resource, action: action, outcome: AuditOutcome.denied.rawValue, requestId: requestId)
-            var (reader, refusals) = (try await TrailReader(lookout, command: "explain"), [PastRefusal]())
+            var (reader, refusals) = (try await TrailReader(transport, command: "explain"), [PastRefusal]())
             for record in try await reader.newest(requestId == nil ? 5 : 1, of: search) {
-                refusals.append(try await PastRefusal(record, asking: lookout, context: context))
+                refusals.append(try await PastRefusal(record, using: transport, context: context))
             }
-            let text = refusals.isEmpty ? "No such refusal is on record.\n" : refusals.map(\.text).joined(separator: "\n")
+            let text = refusals.isEmpty ? "The audit trail has no such refusal.\n" : refusals.map(\.text).joined(separator: "\n")
             FileHandles.print(options.format == .json ? JSONText.line(["refusals": refusals]) : text)
-            try reader.end()
+            try reader.throwIfIncomplete()
         }
 
-        private static func context(_ facts: [String]) throws(CommandFailure) -> [String: [String]] {
+        private static func context(_ pairs: [String]) throws(CommandFailure) -> [String: [String]] {
             var context: [String: [String]] = [:]
-            for fact in facts {
-                guard let sign = fact.firstIndex(of: "="), sign != fact.startIndex else {
-                    throw CommandFailure(description: "'\(fact)' is not a condition key with a value, like aws:SourceIp=10.1.2.3")
+            for pair in pairs {
+                guard let separator = pair.firstIndex(of: "="), separator != pair.startIndex else {
+                    throw CommandFailure(description: "'\(pair)' is not a condition key with a value, like aws:SourceIp=10.1.2.3")
                 }
-                context[String(fact[..<sign]), default: []].append(String(fact[fact.index(after: sign)...]))
+                context[String(pair[..<separator]), default: []].append(String(pair[pair.index(after: separator)...]))
             }
             return context
         }
     }
 }
 
-/// An answer of ``AccessQuestion`` for people.
+/// Formats the answer to an ``AccessQuery`` as text for the terminal.
 struct AccessReport {
     private let answer: AccessAnswer
 
@@ -100,12 +100,12 @@ struct AccessReport {
     }
 }
 
-extension Lookout {
-    /// The answer, with this cluster's endpoint in the commands that it advises.
-    func explain(_ question: ExplainAccess) async throws -> AccessAnswer {
-        var answer = try await ask(question)
-        guard answer.changes.contains(where: AWSCommand.lacksEndpoint), let endpoint = endpoint() else { return answer }
-        answer.changes = answer.changes.map { AWSCommand.filled($0, endpoint: endpoint) }
+extension QueryTransport {
+    /// Sends the query, and fills this cluster's endpoint into the commands that the answer suggests.
+    func explain(_ query: ExplainAccess) async throws -> AccessAnswer {
+        var answer = try await send(query)
+        guard answer.changes.contains(where: AWSCommand.hasEndpointPlaceholder), let endpoint = endpoint() else { return answer }
+        answer.changes = answer.changes.map { AWSCommand.fillingPlaceholder($0, endpoint: endpoint) }
         return answer
     }
 }

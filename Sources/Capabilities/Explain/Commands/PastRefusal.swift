@@ -3,17 +3,17 @@ internal import CommandLine
 internal import FoundationEssentials
 internal import Operator
 
-/// A refusal that is on record, and what the policies of today say to its call.
+/// A denied request from the audit trail, re-evaluated against the current policies.
 struct PastRefusal: Encodable {
     private let requestId: String
     private let time: String
-    /// What the caller was told.
+    /// The error message that the caller received.
     private let message: String
     private var answer: AccessAnswer?
-    /// Why there is no answer: the caller may be gone.
+    /// Why the request could not be re-evaluated; for example, the caller may no longer exist.
     private var problem: String?
 
-    /// What is needed of the record in CloudTrail's form.
+    /// The parts of the CloudTrail event that are needed here.
     private struct Event: Decodable {
         struct Identity: Decodable {
             struct Session: Decodable {
@@ -31,12 +31,12 @@ struct PastRefusal: Encodable {
         let additionalEventData: Additions
     }
 
-    init(_ record: FoundRecord, asking lookout: Lookout, context: [String: [String]]) async throws {
+    init(_ record: FoundRecord, using transport: QueryTransport, context: [String: [String]]) async throws {
         let event = try JSONDecoder().decode(Event.self, from: Data(record.cloudTrailEvent.utf8))
         let denied = event.additionalEventData.denied?.first
-        let partly = denied.map { "In a batch, not authorized to perform: secretsmanager:GetSecretValue on resource: \($0)" }
-        (requestId, time, message) = (event.requestID, record.time, event.errorMessage ?? partly ?? "")
-        // A call may need several rights; AWS's sentence names the one that it lacked.
+        let batchMessage = denied.map { "In a batch, not authorized to perform: secretsmanager:GetSecretValue on resource: \($0)" }
+        (requestId, time, message) = (event.requestID, record.time, event.errorMessage ?? batchMessage ?? "")
+        // A call may need several permissions; AWS's error message names the missing one.
         let words = message.split(separator: " ").map(String.init)
         func word(after mark: String) -> String? { words.drop { $0 != mark }.dropFirst().first }
         let named = word(after: "resource:").flatMap { $0.hasPrefix("arn:") ? $0 : nil }
@@ -49,11 +49,11 @@ struct PastRefusal: Encodable {
         for (key, value) in facts {
             context[key] = context[key] ?? value.map { [$0] }
         }
-        let question = ExplainAccess(
+        let query = ExplainAccess(
             principal: (isSignIn ? event.userIdentity.userName : event.userIdentity.arn) ?? event.userIdentity.principalId ?? "",
             action: isSignIn ? "SignIn" : word(after: "perform:") ?? "\(record.service ?? ""):\(record.action)",
             resource: named ?? record.secrets.first ?? record.resources.first ?? "*", context: context)
-        do { answer = try await lookout.explain(question) } catch { problem = "\(error)" }
+        do { answer = try await transport.explain(query) } catch { problem = "\(error)" }
     }
 
     var text: String {

@@ -1,4 +1,4 @@
-/// A text with the wildcards of policies. A variable may have any value, so it counts as `*`.
+/// A pattern with the wildcards of policies. A policy variable can have any value, so it counts as `*`.
 struct Glob {
     private static let (any, one) = (UInt8(ascii: "*"), UInt8(ascii: "?"))
 
@@ -15,10 +15,10 @@ struct Glob {
         bytes += rest.utf8
     }
 
-    /// One text that matches.
+    /// A sample string that matches the pattern.
     var example: String { String(decoding: bytes.map { $0 == Self.any || $0 == Self.one ? UInt8(ascii: "x") : $0 }, as: UTF8.self) }
 
-    /// Whether some text matches both.
+    /// Whether some string matches both patterns.
     func overlaps(_ other: Glob) -> Bool {
         // `reached[j]`: some text matches both the first `i` bytes of this pattern and the first `j` of the other.
         var reached = [true] + [Bool](repeating: false, count: other.bytes.count)

@@ -2,7 +2,7 @@ internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 
-/// Both commands are clients of the public API, with the caller's own rights.
+/// Both commands use the public API, with the caller's own permissions.
 extension AccessCommands {
     struct Grant: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
@@ -27,7 +27,7 @@ extension AccessCommands {
             let right = "\(grant.access == .read ? "read" : "read and write") \(grant.pattern.text)"
             options.show(
                 Change(principal: arn, policyName: grant.policyName, changed: changed),
-                "The policy \(grant.policyName) \(changed ? "now" : "already") allows \(grantee.words) to \(right)\n")
+                "The policy \(grant.policyName) \(changed ? "now" : "already") allows \(grantee.displayName) to \(right)\n")
         }
     }
 
@@ -48,21 +48,21 @@ extension AccessCommands {
             let (grantee, grant) = try await target.read(options)
             let arn = try await grantee.arn()
             let changed = try await grantee.remove(grant)
-            let rest = await RemainingAccess(of: grantee, arn: arn, after: grant)
-            var lines = changed ? ["Removed the policy \(grant.policyName) from \(grantee.words)."] : []
-            if !rest.statements.isEmpty {
+            let remaining = await RemainingAccess(of: grantee, arn: arn, after: grant)
+            var lines = changed ? ["Removed the policy \(grant.policyName) from \(grantee.displayName)."] : []
+            if !remaining.statements.isEmpty {
                 lines +=
-                    ["These may still allow \(grantee.words) to read \(grant.pattern.text), or a part of it:"] + rest.statements.map { "  " + $0 }
-            } else if changed, rest.unchecked.isEmpty {
-                lines.append("No other statement allows \(grantee.words) to read \(grant.pattern.text)")
+                    ["These may still allow \(grantee.displayName) to read \(grant.pattern.text), or a part of it:"] + remaining.statements.map { "  " + $0 }
+            } else if changed, remaining.unchecked.isEmpty {
+                lines.append("No other statement allows \(grantee.displayName) to read \(grant.pattern.text)")
             }
-            lines += rest.unchecked.map { "Not checked: " + $0 }
+            lines += remaining.unchecked.map { "Not checked: " + $0 }
             options.show(
-                Change(principal: arn, policyName: grant.policyName, changed: changed, stillAllowedBy: rest.statements, unchecked: rest.unchecked),
+                Change(principal: arn, policyName: grant.policyName, changed: changed, stillAllowedBy: remaining.statements, unchecked: remaining.unchecked),
                 lines.map { $0.asOneLine + "\n" }.joined())
             guard changed else {
                 throw CommandFailure(
-                    description: "\(grantee.words) has no grant --\(grant.access) \(grant.pattern.text.forShell), so nothing was changed; "
+                    description: "\(grantee.displayName) has no grant --\(grant.access) \(grant.pattern.text.shellQuoted), so nothing was changed; "
                         + "give the same options as to 'conclave access grant'")
             }
         }
@@ -77,7 +77,8 @@ extension AccessCommands {
     }
 }
 
-/// Who is granted what. The options are lists only so that a second value is refused: the parser would silently keep the last.
+/// The grantee and the secrets of a grant. The options are arrays only so that a repeated one can be rejected; the
+/// parser would silently keep the last value.
 struct SecretGrantOptions: ParsableArguments {
     @Option(help: "The name of a role in the caller's account.")
     var role: [String] = []
@@ -98,8 +99,8 @@ struct SecretGrantOptions: ParsableArguments {
     func read(_ options: ClientOptions) async throws -> (Grantee, SecretGrant) {
         let kind: Grantee.Kind = !role.isEmpty ? .role : !user.isEmpty ? .user : .group
         let access: SecretGrant.Access = read.isEmpty ? .write : .read
-        let pattern = try Given(text: (read + write)[0].asOneLine, origin: "--\(access)").read(SecretPattern.init)
-        if kind == .role, pattern.namesUser {
+        let pattern = try RawSetting(text: (read + write)[0].asOneLine, origin: "--\(access)").parse(SecretPattern.init)
+        if kind == .role, pattern.usesUsernameVariable {
             throw CommandFailure(description: "sessions of a role have no ${aws:username}; for the person who signs in, use ${aws:SourceIdentity}")
         }
         let client = try await options.connect()

@@ -3,109 +3,112 @@ internal import CommandLine
 internal import Encodings
 internal import JSON
 
-/// A role, user or group, whose policies a command reads and changes through IAM's API. Every call can be repeated with the same effect.
+/// A role, user or group whose policies a command reads and changes through IAM's API. Every call is idempotent.
 struct Grantee {
-    /// As in the names of IAM's operations.
+    /// The raw values are spelled as in the names of IAM's operations.
     enum Kind: String { case role = "Role", user = "User", group = "Group" }
 
     private static let attemptsMax = 8
-    /// IAM's largest page. No holder has more policies or groups.
-    private static let wholeList = ["MaxItems": "1000"]
+    /// IAM's maximum page size, which covers all policies or groups that one identity can have.
+    private static let maxPageSize = ["MaxItems": "1000"]
 
     let kind: Kind
     let name: String
     let client: CommandClient
 
-    var words: String { "the \(kind.rawValue.lowercased()) \(name.asOneLine)" }
+    var displayName: String { "the \(kind.rawValue.lowercased()) \(name.asOneLine)" }
 
     func arn() async throws -> String {
-        // GetGroup lists the members, too.
-        guard let arn = try await ask("Get\(kind.rawValue)", unless: "NoSuchEntity")?.texts("Arn").first(where: isOwn) else {
+        // Filter by kind, because GetGroup also returns the members' ARNs.
+        guard let arn = try await callWithName("Get\(kind.rawValue)", ignoring: "NoSuchEntity")?.texts("Arn").first(where: isOfSameKind) else {
             let command = kind == .role ? "conclave sign-in grant" : "aws iam create-\(kind.rawValue.lowercased())"
-            throw CommandFailure(description: "\(words) does not exist; check the name, or create it with '\(command)'")
+            throw CommandFailure(description: "\(displayName) does not exist; check the name, or create it with '\(command)'")
         }
         return arn
     }
 
-    private func isOwn(_ arn: String) -> Bool { arn.split(separator: ":").last?.hasPrefix(kind.rawValue.lowercased() + "/") == true }
+    private func isOfSameKind(_ arn: String) -> Bool { arn.split(separator: ":").last?.hasPrefix(kind.rawValue.lowercased() + "/") == true }
 
     // MARK: Reading
 
-    func inlinePolicyNames() async throws -> [String] { try await ask("List\(kind.rawValue)Policies", Self.wholeList)?.texts("member") ?? [] }
+    func inlinePolicyNames() async throws -> [String] { try await callWithName("List\(kind.rawValue)Policies", Self.maxPageSize)?.texts("member") ?? [] }
 
     func inlinePolicy(_ policy: String) async throws -> String? {
-        Self.decoded(try await ask("Get\(kind.rawValue)Policy", ["PolicyName": policy], unless: "NoSuchEntity")?.text("PolicyDocument"))
+        Self.decoded(try await callWithName("Get\(kind.rawValue)Policy", ["PolicyName": policy], ignoring: "NoSuchEntity")?.text("PolicyDocument"))
     }
 
     func attachedPolicyARNs() async throws -> [String] {
-        try await ask("ListAttached\(kind.rawValue)Policies", Self.wholeList)?.texts("PolicyArn") ?? []
+        try await callWithName("ListAttached\(kind.rawValue)Policies", Self.maxPageSize)?.texts("PolicyArn") ?? []
     }
 
     func managedPolicy(_ arn: String) async throws -> String? {
-        guard let version = try await iam("GetPolicy", ["PolicyArn": arn], unless: "NoSuchEntity")?.text("DefaultVersionId") else { return nil }
-        return Self.decoded(try await iam("GetPolicyVersion", ["PolicyArn": arn, "VersionId": version], unless: "NoSuchEntity")?.text("Document"))
+        guard let version = try await iam("GetPolicy", ["PolicyArn": arn], ignoring: "NoSuchEntity")?.text("DefaultVersionId") else { return nil }
+        return Self.decoded(try await iam("GetPolicyVersion", ["PolicyArn": arn, "VersionId": version], ignoring: "NoSuchEntity")?.text("Document"))
     }
 
     func groups() async throws -> [Grantee] {
         guard kind == .user else { return [] }
-        return try await ask("ListGroupsForUser", Self.wholeList)?.texts("GroupName").map { Grantee(kind: .group, name: $0, client: client) } ?? []
+        return try await callWithName("ListGroupsForUser", Self.maxPageSize)?.texts("GroupName").map { Grantee(kind: .group, name: $0, client: client) } ?? []
     }
 
     private static func decoded(_ document: String?) -> String? { document.map { String(decoding: $0.percentDecoded, as: UTF8.self) } }
 
     // MARK: Changing
 
-    /// Writes an inline policy, or else a managed one: all inline policies of a user together hold only two or three grants.
+    /// Adds the grant as an inline policy, or as a managed policy if that does not fit: a user's inline policies have
+    /// room for only two or three grants.
     ///
     /// - Returns: Whether anything changed.
     func add(_ grant: SecretGrant) async throws -> Bool {
         if try await inlinePolicy(grant.policyName) == grant.document { return false }
         let isAttached = try await attachedPolicyARNs().contains(grant.managedARN)
         let policy = ["PolicyName": grant.policyName, "PolicyDocument": grant.document]
-        if !isAttached, try await ask("Put\(kind.rawValue)Policy", policy, unless: "LimitExceeded") != nil { return true }
-        let isNew = isAttached ? false : try await iam("CreatePolicy", policy, unless: "EntityAlreadyExists") != nil
+        if !isAttached, try await callWithName("Put\(kind.rawValue)Policy", policy, ignoring: "LimitExceeded") != nil { return true }
+        let isNew = isAttached ? false : try await iam("CreatePolicy", policy, ignoring: "EntityAlreadyExists") != nil
         guard try await managedPolicy(grant.managedARN) == grant.document else {
             throw CommandFailure(description: "somebody has changed the policy \(grant.managedARN); detach and delete it, and run the command again")
         }
         if isAttached { return false }
-        if try await ask("Attach\(kind.rawValue)Policy", ["PolicyArn": grant.managedARN], unless: "LimitExceeded") != nil { return true }
+        if try await callWithName("Attach\(kind.rawValue)Policy", ["PolicyArn": grant.managedARN], ignoring: "LimitExceeded") != nil { return true }
         if isNew { await deleteIfUnused(grant) }
-        throw CommandFailure(description: "\(words) has no room for another policy; revoke some grants, and grant a pattern that covers them")
+        throw CommandFailure(description: "\(displayName) has no room for another policy; revoke some grants, and grant a pattern that covers them")
     }
 
     /// - Returns: Whether there was such a grant.
     func remove(_ grant: SecretGrant) async throws -> Bool {
         let isAttached = try await attachedPolicyARNs().contains(grant.managedARN)
-        let wasInline = try await ask("Delete\(kind.rawValue)Policy", ["PolicyName": grant.policyName], unless: "NoSuchEntity") != nil
+        let wasInline = try await callWithName("Delete\(kind.rawValue)Policy", ["PolicyName": grant.policyName], ignoring: "NoSuchEntity") != nil
         guard isAttached else { return wasInline }
-        try await ask("Detach\(kind.rawValue)Policy", ["PolicyArn": grant.managedARN], unless: "NoSuchEntity")
+        try await callWithName("Detach\(kind.rawValue)Policy", ["PolicyArn": grant.managedARN], ignoring: "NoSuchEntity")
         await deleteIfUnused(grant)
         return true
     }
 
-    /// IAM refuses while anybody else has the grant. A policy that stays behind allows nothing.
+    /// IAM refuses the deletion while anybody else has the grant. A leftover unattached policy allows nothing, so
+    /// errors are ignored.
     private func deleteIfUnused(_ grant: SecretGrant) async { _ = try? await client.iam("DeletePolicy", ["PolicyArn": grant.managedARN]) }
 
     // MARK: Calls
 
     @discardableResult
-    private func ask(_ action: String, _ form: [String: String] = [:], unless expected: String = "") async throws -> XMLAnswer? {
-        try await iam(action, form.merging(["\(kind.rawValue)Name": name]) { own, _ in own }, unless: expected)
+    private func callWithName(_ action: String, _ form: [String: String] = [:], ignoring expected: String = "") async throws -> XMLAnswer? {
+        try await iam(action, form.merging(["\(kind.rawValue)Name": name]) { own, _ in own }, ignoring: expected)
     }
 
-    /// - Returns: Nil after the expected error.
-    private func iam(_ action: String, _ form: [String: String], unless expected: String) async throws -> XMLAnswer? {
+    /// - Returns: Nil if the call fails with the expected error code.
+    private func iam(_ action: String, _ form: [String: String], ignoring expected: String) async throws -> XMLAnswer? {
         do { return try await Self.retrying { try await client.iam(action, form) } } catch let failure as ClientFailure {
             guard failure.code == expected else { throw failure }
             return nil
         }
     }
 
-    /// Changes of one account that reach several nodes at once can collide, and a node may want fewer calls.
+    /// Retries with backoff, since concurrent changes to one account through several nodes can conflict, and a node may
+    /// throttle calls.
     static func retrying<Answer>(_ call: () async throws -> Answer) async throws -> Answer {
         for attempt in 1..<attemptsMax {
             do { return try await call() } catch let failure as ClientFailure {
-                guard let code = failure.code, failure.mayPass || code.hasPrefix("Throttling") else { throw failure }
+                guard let code = failure.code, failure.isRetryable || code.hasPrefix("Throttling") else { throw failure }
             }
             try await Task.sleep(for: .milliseconds(Int.random(in: 10...20) << attempt))
         }

@@ -2,30 +2,30 @@ internal import AWSClient
 internal import CommandLine
 internal import JSON
 
-/// The statements by which somebody may still read secrets of a grant that is gone.
+/// Finds the statements that may still let a grantee read the secrets of a revoked grant.
 struct RemainingAccess {
-    /// Each costs a call.
+    /// Limits the search, because each secret costs an API call.
     private static let secretsMax = 1_000
 
     private(set) var statements: [String] = []
-    /// What the search could not look at, and why.
+    /// What the search could not check, and why.
     private(set) var unchecked: [String] = []
 
     init(of grantee: Grantee, arn: String, after grant: SecretGrant) async {
         do {
             for holder in [grantee] + (try await grantee.groups()) { try await searchPolicies(of: holder, grant) }
-        } catch { unchecked.append("the other policies of \(grantee.words): \(error)") }
-        // No policy of a secret can name a group.
+        } catch { unchecked.append("the other policies of \(grantee.displayName): \(error)") }
+        // A secret's policy cannot name a group.
         guard grantee.kind != .group else { return }
         do { try await searchSecrets(for: arn, grant, grantee.client) } catch { unchecked.append("the policies of the secrets: \(error)") }
     }
 
     private mutating func searchPolicies(of holder: Grantee, _ grant: SecretGrant) async throws {
         for name in try await holder.inlinePolicyNames() {
-            note(try await holder.inlinePolicy(name), "the policy \(name) of \(holder.words)") { $0.covers(grant.secrets) }
+            collectStatements(try await holder.inlinePolicy(name), "the policy \(name) of \(holder.displayName)") { $0.covers(grant.secretsARN) }
         }
         for arn in try await holder.attachedPolicyARNs() {
-            note(try await holder.managedPolicy(arn), "the policy \(arn), attached to \(holder.words)") { $0.covers(grant.secrets) }
+            collectStatements(try await holder.managedPolicy(arn), "the policy \(arn), attached to \(holder.displayName)") { $0.covers(grant.secretsARN) }
         }
     }
 
@@ -38,14 +38,14 @@ struct RemainingAccess {
                 count += 1
                 guard count <= Self.secretsMax else { throw CommandFailure(description: "only the first \(Self.secretsMax) were read") }
                 let answer = try await Grantee.retrying { try await client.secretsManager("GetResourcePolicy") { $0.member("SecretId", arn) } }
-                note(answer["ResourcePolicy"]?.text, "the policy of the secret \(name)") { $0.names(principal) && $0.covers(arn) }
+                collectStatements(answer["ResourcePolicy"]?.text, "the policy of the secret \(name)") { $0.names(principal) && $0.covers(arn) }
             }
             token = page["NextToken"]?.text
         } while token != nil
     }
 
     private static func list(_ pattern: SecretPattern, after token: String?, _ json: inout JSONWriter) {
-        // So few that a page fits into an answer, however long descriptions and tags are.
+        // Small enough that a page fits into a response, however long the descriptions and tags are.
         json.member("MaxResults", 25)
         json.member("NextToken", ifAny: token)
         // In a filter, `!` negates.
@@ -59,9 +59,9 @@ struct RemainingAccess {
         }
     }
 
-    private mutating func note(_ document: String?, _ place: String, where applies: (ReadingStatement) -> Bool) {
-        for statement in ReadingStatement.all(in: document ?? "") where applies(statement) {
-            statements.append("statement \(statement.number) of \(place)" + (statement.hasConditions ? ", if its conditions hold" : ""))
+    private mutating func collectStatements(_ document: String?, _ location: String, where applies: (ReadAccessStatement) -> Bool) {
+        for statement in ReadAccessStatement.all(in: document ?? "") where applies(statement) {
+            statements.append("statement \(statement.number) of \(location)" + (statement.hasConditions ? ", if its conditions hold" : ""))
         }
     }
 }

@@ -3,7 +3,8 @@ internal import JSON
 
 /// The policy that allows reading, or reading and writing, some secrets of one account.
 ///
-/// Each grant is a policy of its own, named after its content. So grants add up without anybody reading and rewriting a shared document.
+/// Each grant is a separate policy that is named after its content, so grants accumulate without a read-modify-write of
+/// a shared document.
 struct SecretGrant {
     enum Access: String { case read, write }
 
@@ -18,15 +19,15 @@ struct SecretGrant {
     let partition: String
     let account: String
 
-    /// The digest tells apart patterns that differ only in case, or in characters that a policy's name cannot have.
+    /// The digest distinguishes patterns that differ only in case, or in characters that a policy name cannot contain.
     var policyName: String {
         let words = pattern.text.split { !$0.isLetter && !$0.isNumber }.joined(separator: "-").prefix(64)
         return ["conclave", access.rawValue, String(words), String(SHA256.hash(pattern.text.utf8.span.bytes).hex.prefix(16))]
             .filter { !$0.isEmpty }.joined(separator: "-")
     }
 
-    /// In every region, as the account's identities are.
-    var secrets: String { "arn:\(partition):secretsmanager:*:\(account):\(pattern.resource)" }
+    /// The ARN pattern of the secrets. It matches every region, since the account's identities apply in all of them.
+    var secretsARN: String { "arn:\(partition):secretsmanager:*:\(account):\(pattern.resource)" }
 
     var document: String {
         JSONWriter.text { json in
@@ -53,21 +54,22 @@ struct SecretGrant {
         }
     }
 
-    /// A writer gets no action that changes who may read: none for policies, tags, replicas or rotation.
+    /// Write access excludes all actions that change who may read: those for policies, tags, replicas and rotation.
     private var statements: [Statement] {
         func allow(_ actions: [String], if conditions: KeyValuePairs<String, [String: String]> = [:]) -> Statement {
-            Statement(actions: actions.map { "secretsmanager:" + $0 }, resource: secrets, conditions: conditions)
+            Statement(actions: actions.map { "secretsmanager:" + $0 }, resource: secretsARN, conditions: conditions)
         }
         let reading = ["GetSecretValue", "DescribeSecret", "ListSecretVersionIds"]
         let keys = Statement(
             actions: ["kms:Decrypt"] + (access == .write ? ["kms:GenerateDataKey"] : []), resource: "arn:\(partition):kms:*:\(account):key/*",
-            conditions: ["StringLike": ["kms:ViaService": "secretsmanager.*.amazonaws.com", "kms:EncryptionContext:SecretARN": secrets]])
+            conditions: ["StringLike": ["kms:ViaService": "secretsmanager.*.amazonaws.com", "kms:EncryptionContext:SecretARN": secretsARN]])
         guard access == .write else { return [allow(reading), keys] }
         return [
             allow(reading + ["PutSecretValue", "UpdateSecretVersionStage", "RestoreSecret"]),
             // A new secret has no suffix yet, so `app/db-??????` alone would also match the name `app/db-backup`.
             allow(["CreateSecret"], if: ["StringLike": ["secretsmanager:Name": pattern.text]]),
-            // Another key would escape the policy of the secret's key, and a secret that is deleted at once and created again its own.
+            // Forbid switching the KMS key, which would bypass the key's policy, and forced deletion, since recreating
+            // the secret would drop its own policy.
             allow(
                 ["UpdateSecret", "DeleteSecret"],
                 if: ["Null": ["secretsmanager:KmsKeyId": "true"], "BoolIfExists": ["secretsmanager:ForceDeleteWithoutRecovery": "false"]]),

@@ -1,25 +1,27 @@
 internal import CommandLine
 internal import Secrets
 
-/// Names of secrets, with the wildcards and variables of policies: `prod/payments/*`, `home/${aws:username}/*`.
+/// A pattern of secret names, with the wildcards and variables of policies: `prod/payments/*`,
+/// `home/${aws:username}/*`.
 struct SecretPattern {
-    /// Variables that say who calls. With one that a request sets, the holder of a grant could choose its secrets.
+    /// Only variables that identify the caller are allowed. With one that a request can set, the grantee could choose
+    /// which secrets it reaches.
     private static let variables = ["aws:username", "aws:userid", "aws:SourceIdentity"]
     private static let byteCountMax = 512
 
     let text: String
 
-    init(_ text: String) throws(Objection) {
-        guard !text.hasPrefix("arn:") else { throw Objection("is an ARN; give the secret's name, without the random suffix") }
+    init(_ text: String) throws(InvalidValue) {
+        guard !text.hasPrefix("arn:") else { throw InvalidValue("is an ARN; give the secret's name, without the random suffix") }
         guard !text.hasPrefix("ssm:") else {
-            throw Objection("names parameters, but grants cover only secrets; write an IAM policy with ssm: actions, and attach it with 'aws iam'")
+            throw InvalidValue("names parameters, but grants cover only secrets; write an IAM policy with ssm: actions, and attach it with 'aws iam'")
         }
-        guard !text.hasSuffix("/") else { throw Objection("ends in '/'; for the secrets in that folder, add '*'") }
+        guard !text.hasSuffix("/") else { throw InvalidValue("ends in '/'; for the secrets in that folder, add '*'") }
         guard text.isVisibleASCII, text.utf8.count <= Self.byteCountMax, SecretName(Glob(text).example) != nil else {
-            throw Objection("is not a name of secrets: use up to 512 letters, digits and -/_+=.@!, the wildcards * and ?, and ${VARIABLE}")
+            throw InvalidValue("is not a name of secrets: use up to 512 letters, digits and -/_+=.@!, the wildcards * and ?, and ${VARIABLE}")
         }
         for variable in Glob(text).variables where !Self.describesCaller(variable) {
-            throw Objection("has an unsupported variable; use \(Self.variables.joined(separator: ", ")) or aws:PrincipalTag/KEY")
+            throw InvalidValue("has an unsupported variable; use \(Self.variables.joined(separator: ", ")) or aws:PrincipalTag/KEY")
         }
         self.text = text
     }
@@ -29,11 +31,12 @@ struct SecretPattern {
         return variables.contains { $0.lowercased() == key } || (key.hasPrefix(tags) && SecretName(String(key.dropFirst(tags.count))) != nil)
     }
 
-    /// The last field of their ARNs. The suffix has six characters, so no wildcard of the name can match a part of it.
+    /// The last field of the secrets' ARNs. The suffix has exactly six characters, so no wildcard in the name can match
+    /// part of it.
     var resource: String { "secret:\(text)-??????" }
 
-    var namesUser: Bool { Glob(text).variables.contains { $0.lowercased() == "aws:username" } }
+    var usesUsernameVariable: Bool { Glob(text).variables.contains { $0.lowercased() == "aws:username" } }
 
-    /// What all the names begin with.
+    /// The literal prefix that all matching names share.
     var prefix: String { String(text.prefix { !"*?$".contains($0) }) }
 }

@@ -5,15 +5,15 @@ internal import Processes
 internal import Secrets
 internal import State
 
-/// Who can read or change a secret, and by which statements: `conclave access who-can`.
-struct ListSecretAccess: Look {
+/// Lists who can read or change a secret, and through which statements, for `conclave access who-can`.
+struct ListSecretAccess: AdminQuery {
     static let name = "ListSecretAccess"
     static let cost = CostClass.scan
-    static let needsMajority = true
-    /// A page ends after the principal with which it reaches one of these limits.
+    static let requiresQuorum = true
+    /// A page ends after the principal that makes it reach one of these limits.
     private static let (entriesMax, byteCountMax, timeMax) = (200, 1 << 20, Swift.Duration.seconds(2))
 
-    /// A name or an ARN.
+    /// The secret's name or ARN.
     let secret: String
     var nextToken: String?
 
@@ -23,20 +23,20 @@ struct ListSecretAccess: Look {
         }
         let services = try node.services()
         try await services.handle.catchUpUnlessStalled()
-        // One sentence for both, so that it does not tell what exists.
+        // Use the same error for a missing and a forbidden secret, so that it does not reveal what exists.
         let missing = OperatorError("there is no secret '\(secret)'" + (viewer.account == nil ? "" : " that you may describe"))
-        guard let found = try await blocking({ try find(for: viewer.account, services) }),
+        guard let found = try await runBlocking({ try find(for: viewer.account, services) }),
             await viewer.mayDescribe(found.arn)
         else { throw missing }
-        return try await blocking { [only = viewer.onlyAccount] in
-            guard let survey = try AccessSurvey(of: found.address, services, within: only) else { throw missing }
-            return try page(of: survey)
+        return try await runBlocking { [only = viewer.onlyAccount] in
+            guard let analyzer = try SecretAccessAnalyzer(of: found.address, services, within: only) else { throw missing }
+            return try page(of: analyzer)
         }
     }
 
-    func ask(_ node: AdminClient) throws -> SecretAccess { try node.look(self) }
+    func send(_ node: AdminClient) throws -> SecretAccess { try node.query(self) }
 
-    /// - Parameter account: In which to look for a name; nil for all.
+    /// - Parameter account: The account in which to look up a name; nil for all.
     private func find(for account: AccountID?, _ services: Services) throws -> (address: SecretAddress, arn: String)? {
         let identifier = SecretIdentifier(secret, in: services.scope)
         if case .elsewhere(_, let region) = identifier {
@@ -54,25 +54,25 @@ struct ListSecretAccess: Look {
         return found.first
     }
 
-    private func page(of survey: AccessSurvey) throws -> SecretAccess {
-        var page = SecretAccess(secret: survey.facts.arn, notes: survey.notes)
-        let rest = try survey.names().filter { name in nextToken.map { name.position > $0 } ?? true }
+    private func page(of analyzer: SecretAccessAnalyzer) throws -> SecretAccess {
+        var page = SecretAccess(secret: analyzer.facts.arn, notes: analyzer.notes)
+        let rest = try analyzer.candidates().filter { name in nextToken.map { name.sortKey > $0 } ?? true }
         let deadline = ContinuousClock.now + Self.timeMax
-        var (trust, byteCount) = (TrustSurvey(survey.directory), 0)
+        var (trust, byteCount) = (RoleTrustAnalyzer(analyzer.directory), 0)
         for (number, name) in rest.enumerated() {
             var isFull = number > 0 && (page.principals.count >= Self.entriesMax || byteCount >= Self.byteCountMax || .now >= deadline)
-            if !isFull, let party = try survey.directory.party(name), var entry = try survey.entry(for: party) {
+            if !isFull, let party = try analyzer.directory.resolve(name), var entry = try analyzer.entry(for: party) {
                 if let role = party.role {
                     let (trusted, end) = try trust.trusted(by: role, until: deadline)
                     (entry.assumedBy, entry.assumedByIsTruncated) = (trusted, end != .complete)
-                    // The next page has all its time for this role.
+                    // Defer this role to the next page, which has its full time limit for it.
                     isFull = end == .outOfTime && number > 0
                 }
                 if !isFull { page.principals.append(entry) }
                 byteCount += JSONText.bytes(entry).count
             }
             guard isFull else { continue }
-            page.nextToken = rest[number - 1].position
+            page.nextToken = rest[number - 1].sortKey
             break
         }
         return page

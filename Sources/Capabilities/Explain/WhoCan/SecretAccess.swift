@@ -1,18 +1,18 @@
 internal import Operator
 
-/// Who can read or change a secret: one page of the answer to ``ListSecretAccess``.
+/// One page of the answer to ``ListSecretAccess``: who can read or change a secret.
 struct SecretAccess: Codable, Sendable, PagedAnswer {
     enum Kind: String, Codable, Sendable {
         case root, user, role
-        /// One that a policy names by its own ARN.
+        /// A session that a policy names by its own ARN.
         case session
-        /// Another account, which passes the right on to its own users and roles.
+        /// Another account, which can delegate the right to its own users and roles.
         case account
         /// A user, role or session of another account that a policy names.
         case external
         /// `"Principal": "*"`.
         case `public`
-        /// These two can only assume roles.
+        /// Services and identity providers can only assume roles.
         case service, provider
     }
 
@@ -21,9 +21,9 @@ struct SecretAccess: Codable, Sendable, PagedAnswer {
     enum Certainty: String, Codable, Sendable { case yes, conditional, no }
 
     struct Statement: Codable, Hashable, Sendable {
-        /// Where it stands, in words.
+        /// A readable description of the statement's location.
         let place: String
-        /// Of a managed policy.
+        /// The policy's ARN, if it is a managed policy.
         var policyArn: String?
         var sid: String?
     }
@@ -32,14 +32,14 @@ struct SecretAccess: Codable, Sendable, PagedAnswer {
     struct Grant: Codable, Sendable {
         let access: Access
         var actions: [String]
-        /// None for the root of the secret's account, which needs no statement.
+        /// Empty for the root of the secret's account, which needs no statement.
         let statements: [Statement]
-        /// All must hold.
+        /// Conditions that must all hold.
         let onlyIf: [String]
     }
 
-    /// Somebody who may assume a role.
-    struct Trusted: Codable, Sendable {
+    /// A principal that may assume a role.
+    struct TrustedPrincipal: Codable, Sendable {
         let principal: String
         let type: Kind
         let onlyIf: [String]
@@ -52,22 +52,22 @@ struct SecretAccess: Codable, Sendable, PagedAnswer {
         let read: Certainty
         let change: Certainty
         let grants: [Grant]
-        /// Of a role in the secret's account.
-        var assumedBy: [Trusted]?
-        /// Whether `assumedBy` may lack somebody.
+        /// For a role in the secret's account: who may assume it.
+        var assumedBy: [TrustedPrincipal]?
+        /// Whether `assumedBy` may be incomplete.
         var assumedByIsTruncated: Bool?
     }
 
-    /// An ARN.
+    /// The secret's ARN.
     let secret: String
     var principals: [Entry] = []
-    /// What to know about the answer: sentences.
+    /// Additional remarks about the answer, as sentences.
     var notes: [String] = []
     var nextToken: String?
 }
 
 extension SecretAccess.Entry {
-    init(_ name: Party.Name, grants: [SecretAccess.Grant]) {
+    init(_ name: AnalyzedPrincipal.Name, grants: [SecretAccess.Grant]) {
         func certainty(of access: SecretAccess.Access) -> SecretAccess.Certainty {
             let found = grants.filter { $0.access == access }
             return found.isEmpty ? .no : found.contains(where: \.onlyIf.isEmpty) ? .yes : .conditional

@@ -13,15 +13,15 @@ extension AccessCommands {
                 Example:
                   conclave access who-can prod/payments/db
                 """)
-        @OptionGroup var options: LookOptions
+        @OptionGroup var options: AdminQueryOptions
         @Argument(help: "The name or ARN of the secret.")
         var secret: String
 
         func run() async throws {
-            let lookout = try options.connect()
-            var all = try await lookout.ask(ListSecretAccess(secret: secret))
+            let transport = try options.connect()
+            var all = try await transport.send(ListSecretAccess(secret: secret))
             while let token = all.nextToken {
-                let page = try await lookout.ask(ListSecretAccess(secret: secret, nextToken: token))
+                let page = try await transport.send(ListSecretAccess(secret: secret, nextToken: token))
                 guard page.secret == all.secret else { throw CommandFailure(description: "the secret was replaced meanwhile; run the command again") }
                 all.principals += page.principals
                 all.nextToken = page.nextToken
@@ -32,7 +32,7 @@ extension AccessCommands {
 }
 
 extension SecretAccess {
-    /// A table, then each principal's reasons.
+    /// Formats a table, followed by each principal's reasons.
     fileprivate var text: String {
         let rows = principals.map { [$0.principal, $0.type.rawValue, $0.read.rawValue, $0.change.rawValue] }
         let parts = [([secret] + notes).map { $0.asOneLine + "\n" }.joined(), TextTable.text(["PRINCIPAL", "TYPE", "READ", "CHANGE"], rows)]

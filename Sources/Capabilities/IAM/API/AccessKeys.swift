@@ -7,7 +7,7 @@ internal import State
 
 // Access keys of users (iam-api.md 5.2).
 
-/// CreateAccessKey: the only answer that has the secret.
+/// CreateAccessKey: its response is the only one that contains the secret access key.
 enum CreateAccessKey: IAMOperation {
     static let name = "CreateAccessKey"
     static let cost = CostClass.light
@@ -15,7 +15,7 @@ enum CreateAccessKey: IAMOperation {
     typealias Request = OptionalUserRequest
 
     struct Output: XMLOutput {
-        let key: UserKey
+        let key: AccessKeyMetadata
         let secret: SecretBytes
 
         func write(to xml: inout XMLWriter) {
@@ -53,7 +53,7 @@ enum ListAccessKeys: IAMRead {
         }
     }
 
-    static func answer(_ request: Request, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> PageOutput<UserKey> {
+    static func answer(_ request: Request, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> PageOutput<AccessKeyMetadata> {
         PageOutput("AccessKeyMetadata", try iam.accessKeys(of: try call.user(request.userName), try request.page.request())) { $1.key($0) }
     }
 }
@@ -128,7 +128,7 @@ enum GetAccessKeyLastUsed: IAMOperation {
     static func run(_ input: IAMInput<Request>, _ call: Call) throws(APIError) -> Reply<Output> {
         try call.identities { iam throws(IdentityFailure) in iam.lastUse(ofAccessKey: input.request.id) }.map { found throws(APIError) in
             guard let found else {
-                // Without the colon that other refusals have.
+                // Unlike other access-denied messages, this one has no colon after "perform".
                 let refusal = "User: \(call.principal.arn) is not authorized to perform iam:\(name) on resource: access key \(input.request.id)"
                 throw APIError(.accessDenied, refusal)
             }
@@ -138,7 +138,7 @@ enum GetAccessKeyLastUsed: IAMOperation {
 }
 
 extension XMLWriter {
-    fileprivate mutating func key(_ key: UserKey) {
+    fileprivate mutating func key(_ key: AccessKeyMetadata) {
         element("UserName", key.userName)
         element("AccessKeyId", key.id)
         element("Status", key.isActive ? "Active" : "Inactive")

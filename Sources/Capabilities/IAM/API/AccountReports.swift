@@ -2,9 +2,9 @@ internal import API
 internal import Identities
 internal import State
 
-// The account as a whole (iam-api.md section 9).
+// Account-wide operations (iam-api.md section 9).
 
-struct NoRequest: IAMRequest {
+struct EmptyIAMRequest: IAMRequest {
     init(reading members: inout IAMMembers) {}
 }
 
@@ -16,7 +16,7 @@ struct AliasRequest: IAMRequest {
 
 enum CreateAccountAlias: IAMChange {
     static let name = "CreateAccountAlias"
-    static let looksAtOthers = true
+    static let readsOtherAccounts = true
 
     static func subject(of request: AliasRequest, _ call: Call) -> Resource { .wholeAccount }
 
@@ -37,7 +37,7 @@ enum DeleteAccountAlias: IAMChange {
     }
 }
 
-/// ListAccountAliases: a list, though there is one at most.
+/// ListAccountAliases: returns a list, although an account has at most one alias.
 enum ListAccountAliases: IAMRead {
     static let name = "ListAccountAliases"
 
@@ -76,12 +76,12 @@ enum GetAccountSummary: IAMRead {
         }
     }
 
-    static func subject(of request: NoRequest, _ call: Call) -> Resource { .wholeAccount }
+    static func subject(of request: EmptyIAMRequest, _ call: Call) -> Resource { .wholeAccount }
 
-    static func answer(_ request: NoRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output {
+    static func answer(_ request: EmptyIAMRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output {
         do {
             let rootKeys = try call.services.state.store.accessKeys().filter { $0.account == call.account }
-            // Nobody can delete one: to take it out of use is the end of it.
+            // Root keys cannot be deleted, only deactivated, so only active ones count.
             return Output(summary: iam.summary(hasRootKeys: rootKeys.contains(where: \.isActive)))
         } catch {
             throw IdentityFailure(.serviceFailure, nil)

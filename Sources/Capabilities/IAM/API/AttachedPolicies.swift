@@ -2,7 +2,8 @@ internal import API
 internal import Identities
 internal import Policies
 
-// Managed policies on users, groups and roles, and as boundaries (iam-api.md 6.2 and 6.3).
+// Attaching managed policies to users, groups and roles, and using them as permissions boundaries (iam-api.md 6.2 and
+// 6.3).
 
 struct AttachmentRequest<Subject: IAMSubject>: SubjectNaming {
     let name: String
@@ -10,7 +11,7 @@ struct AttachmentRequest<Subject: IAMSubject>: SubjectNaming {
 
     init(reading members: inout IAMMembers) {
         arn = members.required("PolicyArn", IAMShapes.arn)
-        name = members.required(Subject.member, Subject.shape)
+        name = members.required(Subject.memberName, Subject.shape)
     }
 
     func condition(_ key: ConditionKey) -> ContextValue? { key == .policyARN ? .text(arn) : nil }
@@ -18,7 +19,7 @@ struct AttachmentRequest<Subject: IAMSubject>: SubjectNaming {
 
 /// AttachUserPolicy, AttachGroupPolicy, AttachRolePolicy.
 enum AttachPolicy<Subject: PolicyHolderSubject>: IAMChange {
-    static var name: String { "Attach\(Subject.word)Policy" }
+    static var name: String { "Attach\(Subject.entityType)Policy" }
 
     static func apply(_ request: AttachmentRequest<Subject>, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
         try iam.attachPolicy(request.arn, to: Subject.holder(request.name))
@@ -28,7 +29,7 @@ enum AttachPolicy<Subject: PolicyHolderSubject>: IAMChange {
 
 /// DetachUserPolicy, DetachGroupPolicy, DetachRolePolicy.
 enum DetachPolicy<Subject: PolicyHolderSubject>: IAMChange {
-    static var name: String { "Detach\(Subject.word)Policy" }
+    static var name: String { "Detach\(Subject.entityType)Policy" }
 
     static func apply(_ request: AttachmentRequest<Subject>, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
         try iam.detachPolicy(request.arn, from: Subject.holder(request.name))
@@ -38,7 +39,7 @@ enum DetachPolicy<Subject: PolicyHolderSubject>: IAMChange {
 
 /// ListAttachedUserPolicies, ListAttachedGroupPolicies, ListAttachedRolePolicies.
 enum ListAttachedPolicies<Subject: PolicyHolderSubject>: IAMRead {
-    static var name: String { "ListAttached\(Subject.word)Policies" }
+    static var name: String { "ListAttached\(Subject.entityType)Policies" }
 
     struct Request: SubjectNaming {
         let name: String
@@ -46,7 +47,7 @@ enum ListAttachedPolicies<Subject: PolicyHolderSubject>: IAMRead {
 
         init(reading members: inout IAMMembers) {
             path = PathPageRequest(reading: &members)
-            name = members.required(Subject.member, Subject.shape)
+            name = members.required(Subject.memberName, Subject.shape)
         }
     }
 
@@ -61,7 +62,7 @@ enum ListAttachedPolicies<Subject: PolicyHolderSubject>: IAMRead {
 
 /// PutUserPermissionsBoundary, PutRolePermissionsBoundary.
 enum PutPermissionsBoundary<Subject: BoundedSubject>: IAMChange {
-    static var name: String { "Put\(Subject.word)PermissionsBoundary" }
+    static var name: String { "Put\(Subject.entityType)PermissionsBoundary" }
 
     struct Request: SubjectNaming {
         let name: String
@@ -69,7 +70,7 @@ enum PutPermissionsBoundary<Subject: BoundedSubject>: IAMChange {
 
         init(reading members: inout IAMMembers) {
             arn = members.required("PermissionsBoundary", IAMShapes.arn)
-            name = members.required(Subject.member, Subject.shape)
+            name = members.required(Subject.memberName, Subject.shape)
         }
 
         func condition(_ key: ConditionKey) -> ContextValue? { key == .permissionsBoundary ? .text(arn) : nil }
@@ -83,7 +84,7 @@ enum PutPermissionsBoundary<Subject: BoundedSubject>: IAMChange {
 
 /// DeleteUserPermissionsBoundary, DeleteRolePermissionsBoundary.
 enum DeletePermissionsBoundary<Subject: BoundedSubject>: IAMChange {
-    static var name: String { "Delete\(Subject.word)PermissionsBoundary" }
+    static var name: String { "Delete\(Subject.entityType)PermissionsBoundary" }
 
     static func apply(_ request: SubjectRequest<Subject>, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
         try Subject.setBoundary(nil, of: request.name, in: &iam)

@@ -1,7 +1,7 @@
 internal import API
 internal import Identities
 
-/// GetAccountAuthorizationDetails: everything, for audits.
+/// GetAccountAuthorizationDetails: returns all identities and policies of the account, for audits.
 enum GetAccountAuthorizationDetails: IAMRead {
     static let name = "GetAccountAuthorizationDetails"
     private static let entityByteCountMax = 4 << 20
@@ -61,7 +61,8 @@ enum GetAccountAuthorizationDetails: IAMRead {
 
     static func answer(_ request: Request, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output {
         let details = iam.details(try request.page.request(), kinds: request.kinds)
-        // Each instance profile repeats its role, and one role cannot be split over pages.
+        // Limit the size of one entity: each instance profile repeats its role, and a role cannot be split across
+        // pages.
         guard details.elements.allSatisfy({ $0.documentByteCount <= entityByteCountMax }) else {
             throw IdentityFailure(
                 .limitExceeded, "A role and its instance profiles take more than \(entityByteCountMax) bytes. Leave roles out with Filter.")
@@ -71,8 +72,8 @@ enum GetAccountAuthorizationDetails: IAMRead {
 }
 
 extension XMLWriter {
-    fileprivate mutating func policies(of detail: EntityDetail, _ word: String) {
-        list("\(word)PolicyList", detail.inlinePolicies) {
+    fileprivate mutating func policies(of detail: EntityDetail, _ entityType: String) {
+        list("\(entityType)PolicyList", detail.inlinePolicies) {
             $1.element("PolicyName", $0.name)
             $1.element("PolicyDocument", document: $0.document)
         }

@@ -3,33 +3,36 @@ internal import Access
 internal import Identities
 internal import State
 
-/// What operations of IAM do with users, groups, roles and policies: rules of `Identities`, with AWS's errors.
+/// Lets IAM operations read and change users, groups, roles and policies. It applies the rules of `Identities` and maps
+/// failures to AWS's errors.
 extension Call {
-    /// Reads the identities of the caller's account, as they are after everything that was acknowledged before this call.
+    /// Reads the identities of the caller's account. The read reflects every write that was acknowledged before this
+    /// call.
     func identities<Output: Sendable>(
         _ read: @escaping @Sendable (AccountIdentities) throws(IdentityFailure) -> Output
     ) throws(APIError) -> Reply<Output> {
         try currentAccount().map { account throws(APIError) in
-            try iamErrors { () throws(IdentityFailure) in try read(account.identities.lookingAroundOnce) }
+            try iamErrors { () throws(IdentityFailure) in try read(account.identities.cachingOtherAccounts) }
         }
     }
 
-    /// Changes them; called again with newer ones if somebody else changed them meanwhile.
+    /// Changes the identities of the caller's account. After a concurrent change, `change` runs again on the newer
+    /// identities.
     func changeIdentities<Output: Sendable>(
         _ change: @escaping @Sendable (inout AccountIdentities) throws(IdentityFailure) -> Output
     ) throws(APIError) -> Reply<Output> {
-        try changeIdentities(left: Authorizer.attemptsMax, change)
+        try changeIdentities(attemptsLeft: Authorizer.attemptsMax, change)
     }
 
     private func changeIdentities<Output: Sendable>(
-        left: Int, _ change: @escaping @Sendable (inout AccountIdentities) throws(IdentityFailure) -> Output
+        attemptsLeft: Int, _ change: @escaping @Sendable (inout AccountIdentities) throws(IdentityFailure) -> Output
     ) throws(APIError) -> Reply<Output> {
         try currentAccount().flatMap { account throws(APIError) in
             var identities = account.identities
             let output = try iamErrors { () throws(IdentityFailure) in
                 let output = try change(&identities)
                 try identities.checkGrowth(since: account.identities)
-                if let name = identities.recentAWSPolicy(addedSince: account.identities), let reason = obstacle(toRecentAWSPolicy: name) {
+                if let name = identities.recentAWSPolicy(addedSince: account.identities), let reason = unavailableReason(forRecentAWSPolicy: name) {
                     throw IdentityFailure(.invalidInput, reason)
                 }
                 return output
@@ -41,9 +44,10 @@ extension Call {
             }
             return try services.changes.propose(.changeIdentities(command), self).flatMap { outcome throws(APIError) in
                 guard case .failed(let failure) = outcome else { return .now(output) }
-                // The caller's rights are part of the account, so they are decided anew, too.
-                guard failure == .accessChanged, principal.kind == .root, left > 1 else { throw APIError(failure) }
-                return try changeIdentities(left: left - 1, change)
+                // Only root retries here. Other callers' rights are part of the changed account, so their whole call
+                // must be authorized again.
+                guard failure == .accessChanged, principal.kind == .root, attemptsLeft > 1 else { throw APIError(failure) }
+                return try changeIdentities(attemptsLeft: attemptsLeft - 1, change)
             }
         }
     }

@@ -34,7 +34,7 @@ enum GetGroup: IAMRead {
         let users: Page<User>
 
         func write(to xml: inout XMLWriter) {
-            xml.list("Users", users.elements) { $1.user($0, isWhole: false) }
+            xml.list("Users", users.elements) { $1.user($0, includesDetails: false) }
             xml.endOfPage(users.marker)
             xml.element("Group") { $0.identity(group, "Group") }
         }
@@ -63,9 +63,9 @@ enum UpdateGroup: IAMChange {
             newPath = members.optional("NewPath", IAMShapes.path)
         }
 
-        /// AWS asks for the right on what it is and on what it will be.
-        func furtherRights(_ call: Call) -> [Right] {
-            [Right("iam:UpdateGroup", on: .renamed(arn: call.arn("group/\(name)"), name: newName, path: newPath))]
+        /// AWS requires the permission on both the old and the new ARN.
+        func additionalRights(_ call: Call) -> [RequiredPermission] {
+            [RequiredPermission("iam:UpdateGroup", on: .renamed(arn: call.arn("group/\(name)"), name: newName, path: newPath))]
         }
     }
 
@@ -108,7 +108,7 @@ enum ListGroupsForUser: IAMRead {
 
 struct MembershipRequest: SubjectNaming {
     typealias Subject = GroupSubject
-    /// The group's.
+    /// The group's name.
     let name: String
     let userName: String
 

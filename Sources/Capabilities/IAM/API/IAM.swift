@@ -26,7 +26,7 @@ extension Service {
             + boundaryOperations(of: UserSubject.self) + boundaryOperations(of: RoleSubject.self)
             + tagOperations(of: UserSubject.self) + tagOperations(of: RoleSubject.self) + tagOperations(of: PolicySubject.self)
             + tagOperations(of: InstanceProfileSubject.self) + tagOperations(of: OpenIDProviderSubject.self),
-        writes: .inTurn,
+        writes: .serialized,
         recorded: RecordedParameters(
             """
             AccessKeyId AccountAlias ActionNames AssumeRolePolicyDocument CallerArn ClientID ClientIDList Description GroupName InstanceProfileName
@@ -48,6 +48,6 @@ extension Service {
     }
 
     private static func tagOperations<Subject: TaggedSubject>(of subject: Subject.Type) -> [any Operation.Type] {
-        [TagThing<Subject>.self, UntagThing<Subject>.self, ListTags<Subject>.self]
+        [TagEntity<Subject>.self, UntagEntity<Subject>.self, ListTags<Subject>.self]
     }
 }

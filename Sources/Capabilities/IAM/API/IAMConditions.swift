@@ -2,25 +2,25 @@ internal import API
 internal import Identities
 package import Policies
 
-// What policies may ask about the requests of IAM: tags, and the managed policy that the caller wants to use. So somebody can be allowed to make
-// users, but only with a certain boundary.
+// The condition keys of IAM requests: tags, and the managed policy that the caller wants to use. With these, a policy
+// can for example allow creating users only with a certain permissions boundary.
 
 extension IAMRequest {
     func condition(_ key: ConditionKey) -> ContextValue? { nil }
-    func furtherRights(_ call: Call) -> [Right] { [] }
+    func additionalRights(_ call: Call) -> [RequiredPermission] { [] }
 }
 
-/// A request with tags for something, new or old.
+/// A request that sets tags on a new or existing entity.
 protocol TaggedRequest: IAMRequest {
     associatedtype Subject: TaggedSubject
-    var tags: [Tag] { get }
+    var tags: [IAMTag] { get }
 }
 
 extension TaggedRequest {
     func condition(_ key: ConditionKey) -> ContextValue? { tagCondition(key) }
 
-    /// Who may make something may not give it tags for that.
-    func furtherRights(_ call: Call) -> [Right] { tags.isEmpty ? [] : [Right("iam:Tag\(Subject.word)")] }
+    /// Permission to create an entity does not include permission to tag it.
+    func additionalRights(_ call: Call) -> [RequiredPermission] { tags.isEmpty ? [] : [RequiredPermission("iam:Tag\(Subject.entityType)")] }
 
     fileprivate func tagCondition(_ key: ConditionKey) -> ContextValue? {
         switch key {
@@ -31,9 +31,9 @@ extension TaggedRequest {
     }
 }
 
-/// A request for a new user or role.
+/// A request that creates a user or role, optionally with a permissions boundary.
 protocol BoundedRequest: TaggedRequest {
-    /// ARN of the managed policy that shall limit it.
+    /// The ARN of the managed policy to use as the permissions boundary.
     var boundary: String? { get }
 }
 

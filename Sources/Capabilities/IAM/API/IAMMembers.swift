@@ -1,19 +1,19 @@
 internal import API
 internal import Policies
 
-/// What a caller asks of IAM.
+/// The parsed parameters of an IAM operation.
 protocol IAMRequest: Sendable {
-    /// Names every member once, with its shape.
+    /// Reads every member once, with its shape.
     init(reading members: inout IAMMembers)
 
     /// See ``Operation/condition(_:of:)``.
     func condition(_ key: ConditionKey) -> ContextValue?
 
-    /// See ``Operation/alsoNeeds(_:_:)``.
-    func furtherRights(_ call: Call) -> [Right]
+    /// See ``Operation/additionalPermissions(_:_:)``.
+    func additionalRights(_ call: Call) -> [RequiredPermission]
 }
 
-/// A request as the front end takes it, with the first sentence that AWS has for what is wrong in it.
+/// Adapts an ``IAMRequest`` to `InputStructure`, and keeps the first of AWS's specific validation messages.
 struct IAMInput<Request: IAMRequest>: InputStructure {
     let request: Request
     let refusal: String?
@@ -26,7 +26,7 @@ struct IAMInput<Request: IAMRequest>: InputStructure {
     }
 }
 
-/// Reads the members of a request, and notes what is wrong in IAM's words (iam-api.md 3.4).
+/// Reads the members of a request, and records validation errors in IAM's wording (iam-api.md 3.4).
 struct IAMMembers {
     fileprivate private(set) var members: Members
     fileprivate private(set) var refusal: String?
@@ -47,7 +47,7 @@ struct IAMMembers {
 
     mutating func required(_ name: String, _ shape: IAMText) -> String { optional(name, shape) ?? missing(name, shape) }
 
-    /// Of a value that is not there IAM says it as of all others: it shows none.
+    /// Reports a missing required member. As in all of IAM's validation errors, the message shows no value.
     private mutating func missing<Kind: Shape>(_ name: String, _ shape: Kind) -> Kind.Value {
         var problems = members.problems
         problems.violation("Member must not be null", value: .hidden, at: MemberPath(prefix: "", name: name))

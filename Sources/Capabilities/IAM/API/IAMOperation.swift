@@ -7,27 +7,27 @@ internal import State
 
 /// An operation of IAM.
 protocol IAMOperation: Operation where Input == IAMInput<Request> {
-    /// What the caller asks for.
+    /// The operation's parsed parameters.
     associatedtype Request: IAMRequest
     associatedtype Output
 
-    /// What the call does something to.
+    /// Returns the resource that the call targets.
     static func subject(of request: Request, _ call: Call) -> Resource
 }
 
 extension IAMOperation {
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
-        guard !call.principal.isShutOutOfIAM else { throw .shutOutOfIAM }
+        guard !call.principal.isBarredFromIAM else { throw .barredFromIAM }
         if let refusal = input.refusal { throw APIError(.validation, refusal) }
         return subject(of: input.request, call)
     }
 
     static func condition(_ key: ConditionKey, of input: IAMInput<Request>) -> ContextValue? { input.request.condition(key) }
 
-    static func alsoNeeds(_ input: IAMInput<Request>, _ call: Call) -> [Right] { input.request.furtherRights(call) }
+    static func additionalPermissions(_ input: IAMInput<Request>, _ call: Call) -> [RequiredPermission] { input.request.additionalRights(call) }
 }
 
-/// One that reads the account.
+/// An IAM operation that only reads the account.
 protocol IAMRead: IAMOperation {
     associatedtype Input = IAMInput<Request>
     associatedtype Request
@@ -45,58 +45,58 @@ extension IAMRead {
     }
 }
 
-/// One that changes the account.
+/// An IAM operation that changes the account.
 protocol IAMChange: IAMOperation {
     associatedtype Input = IAMInput<Request>
     associatedtype Request
     associatedtype Output
 
-    /// Whether it asks for things of other accounts. Then it waits until the node shows what those have changed, too.
-    static var looksAtOthers: Bool { get }
+    /// Whether the operation reads data of other accounts. If so, it first waits until the node has their latest
+    /// changes too.
+    static var readsOtherAccounts: Bool { get }
 
-    /// Called again if somebody else changed the account meanwhile.
+    /// Applies the change. It is called again if the account was changed concurrently.
     static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output
 }
 
 extension IAMChange {
     static var cost: CostClass { .light }
-    static var looksAtOthers: Bool { false }
+    static var readsOtherAccounts: Bool { false }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
-        try (looksAtOthers ? call.upToDateDirectory() : .now(call.services.identities)).flatMap { _ throws(APIError) in
+        try (readsOtherAccounts ? call.upToDateDirectory() : .now(call.services.identities)).flatMap { _ throws(APIError) in
             try call.changeIdentities { iam throws(IdentityFailure) in try apply(input.request, to: &iam, call) }
         }
     }
 }
 
 extension Resource {
-    /// `*`, for calls that concern the account as a whole. Unlike ``any`` it is named in refusals and records.
+    /// `*`, for calls that concern the whole account. Unlike ``any``, it is named in error messages and audit records.
     static let wholeAccount = Resource.identity(arn: "*", shown: "*")
 }
 
 extension Call {
     func newID(_ prefix: UniqueID.Prefix) -> String { UniqueID.make(prefix, random: SecureRandom.bytes(UniqueID.randomByteCount)) }
 
-    /// - Parameter name: With type and path, as ARNs have them: `user/team/ann`.
+    /// - Parameter name: The resource part of the ARN, with type and path: `user/team/ann`.
     func arn(_ name: String) -> String { "arn:\(services.scope.partition):iam::\(account):\(name)" }
 
-    /// Something of the caller's account.
+    /// Returns an IAM resource in the caller's account.
     ///
-    /// - Parameters:
-    ///   - type: As ARNs have it: `user`.
-    ///   - shown: As refusals name it; nil for the ARN.
+    /// - Parameter type: The resource type as in ARNs, such as `user`.
+    /// - Parameter shown: The name to use in error messages; nil for the ARN.
     func resource(_ type: String, _ name: String, path: String = "/", shown: String? = nil) -> Resource {
         let arn = arn("\(type)\(path)\(name)")
         return .identity(arn: arn, shown: shown ?? arn)
     }
 
-    /// All of a kind: for lists, which can be allowed by path.
+    /// Returns the resource for listing all entities of a type, which policies can restrict by path.
     func resources(_ type: String, path: String?) -> Resource {
         let arn = arn("\(type)\(path ?? "/")")
         return .identity(arn: arn, shown: arn)
     }
 
-    // MARK: The user that a call is about. Who names none means itself (iam-api.md 5.1).
+    // MARK: The target user, which defaults to the caller (iam-api.md 5.1)
 
     func user(_ name: String?) throws(IdentityFailure) -> UserReference {
         if let name { return .name(name) }
@@ -113,7 +113,7 @@ extension Call {
 }
 
 extension Principal {
-    /// The user who calls, also with a session of its own; nil for other callers.
+    /// The calling IAM user, including one that calls through its own session; nil for other callers.
     fileprivate var user: User? {
         switch kind {
         case .root, .anonymous: return nil

@@ -19,7 +19,7 @@ struct PageOutput<Element: Sendable>: XMLOutput {
     }
 }
 
-/// One thing, in an element of its own.
+/// A single entity, wrapped in its own XML element.
 struct ElementOutput: XMLOutput {
     let name: String
     let writeContent: @Sendable (inout XMLWriter) -> Void
@@ -32,37 +32,37 @@ struct ElementOutput: XMLOutput {
     func write(to xml: inout XMLWriter) { xml.element(name) { writeContent(&$0) } }
 }
 
-/// The structures of IAM's model. Which members there are differs from call to call (iam-api.md sections 5 to 9).
+/// Writes the structures of IAM's model. The set of members differs between operations (iam-api.md sections 5 to 9).
 extension XMLWriter {
-    /// Whether there are more pages is always said.
+    /// Writes the pagination members. `IsTruncated` is always present.
     mutating func endOfPage(_ marker: String?) {
         element("IsTruncated", marker != nil)
         element("Marker", marker)
     }
 
-    /// - Parameter word: In names of members: `User`.
-    mutating func identity(_ identity: Identity, _ word: String) {
+    /// - Parameter entityType: The prefix of the member names, such as `User`.
+    mutating func identity(_ identity: Identity, _ entityType: String) {
         element("Path", identity.path)
-        element("\(word)Name", identity.name)
-        element("\(word)Id", identity.id)
+        element("\(entityType)Name", identity.name)
+        element("\(entityType)Id", identity.id)
         element("Arn", identity.arn)
         element("CreateDate", secondsSince1970: identity.createdAt)
     }
 
-    mutating func tags(_ tags: [Tag]) { list("Tags", tags) { $1.tag($0) } }
+    mutating func tags(_ tags: [IAMTag]) { list("Tags", tags) { $1.tag($0) } }
 
-    mutating func tag(_ tag: Tag) {
+    mutating func tag(_ tag: IAMTag) {
         element("Key", tag.key)
         element("Value", tag.value)
     }
 
-    /// - Parameter isWhole: With tags and boundary, which lists leave out.
-    mutating func user(_ user: User, isWhole: Bool) {
+    /// - Parameter includesDetails: Whether to write the tags and the permissions boundary, which lists omit.
+    mutating func user(_ user: User, includesDetails: Bool) {
         identity(user.identity, "User")
-        if isWhole { boundaryAndTags(user.permissionsBoundary, user.tags) }
+        if includesDetails { boundaryAndTags(user.permissionsBoundary, user.tags) }
     }
 
-    mutating func boundaryAndTags(_ boundary: String?, _ tags: [Tag]) {
+    mutating func boundaryAndTags(_ boundary: String?, _ tags: [IAMTag]) {
         if let boundary {
             element("PermissionsBoundary") {
                 $0.element("PermissionsBoundaryType", "Policy")
@@ -72,7 +72,7 @@ extension XMLWriter {
         if !tags.isEmpty { self.tags(tags) }
     }
 
-    /// What every answer says of a role.
+    /// Writes the members of a role that every response includes.
     mutating func role(_ role: Role) {
         identity(role.identity, "Role")
         element("AssumeRolePolicyDocument", document: role.trustPolicy)

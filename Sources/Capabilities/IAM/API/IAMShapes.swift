@@ -1,15 +1,15 @@
 internal import API
 internal import Access
 
-/// The shapes of IAM's model (botocore `2010-05-08`), with AWS's sentences where they are known (iam-api.md 3.4).
+/// The shapes of IAM's model (botocore `2010-05-08`), with AWS's error messages where they are known (iam-api.md 3.4).
 enum IAMShapes {
     // Names and paths
     static let name = IAMText(nil, .name)
-    static let newUserName = name.new(1...64)
-    static let newRoleName = name.new(1...64)
-    /// Of groups and policies.
-    static let newName = name.new(1...128)
-    /// The only name whose characters AWS tells by the pattern.
+    static let newUserName = name.withLength(1...64)
+    static let newRoleName = name.withLength(1...64)
+    /// The name of a new group or policy.
+    static let newName = name.withLength(1...128)
+    /// The only name whose validation error at AWS quotes the pattern instead of describing the allowed characters.
     static let instanceProfileName = IAMText(1...128, .instanceProfileName)
     static let path = IAMText(1...512, .path)
     static let pathPrefix = IAMText(1...512, .pathPrefix)
@@ -59,28 +59,28 @@ extension IAMText.Rule {
     private static let nameCharacterSet = CharacterSet128(CharacterSet128.alphanumerics + "_+=,.@-")
 
     static let name = Self(
-        pattern: #"[\w+=,.@-]+"#, sentence: "It must contain only alphanumeric characters and/or the following: +=,.@_-", holds: isName)
-    static let instanceProfileName = Self(pattern: #"[\w+=,.@-]+"#, holds: isName)
+        pattern: #"[\w+=,.@-]+"#, message: "It must contain only alphanumeric characters and/or the following: +=,.@_-", matches: isName)
+    static let instanceProfileName = Self(pattern: #"[\w+=,.@-]+"#, matches: isName)
     static let accessKeyID = Self(pattern: #"[\w]+"#) { !$0.isEmpty && $0.utf8.allSatisfy(wordCharacterSet.contains) }
 
     @Sendable private static func isName(_ text: String) -> Bool { !text.isEmpty && text.utf8.allSatisfy(nameCharacterSet.contains) }
 
     static let path = Self(
         pattern: #"(\u002F)|(\u002F[\u0021-\u007E]+\u002F)"#,
-        sentence: "It must begin and end with / and contain only alphanumeric characters and/or / characters."
+        message: "It must begin and end with / and contain only alphanumeric characters and/or / characters."
     ) { text in
         text == "/" || text.utf8.count > 2 && text.hasPrefix("/") && text.hasSuffix("/") && text.utf8.allSatisfy { 0x21...0x7E ~= $0 }
     }
 
     static let pathPrefix = Self(
         pattern: #"\u002F[\u0021-\u007F]*"#,
-        sentence: "It must begin with the / character and contain only alphanumeric characters and/or / characters."
+        message: "It must begin with the / character and contain only alphanumeric characters and/or / characters."
     ) { $0.hasPrefix("/") && $0.utf8.allSatisfy { 0x21...0x7F ~= $0 } }
 
-    /// Not an account's number, either.
+    /// In addition to matching the pattern, an alias must not look like an account number.
     static let accountAlias = Self(
         pattern: #"^[a-z0-9]([a-z0-9]|-(?!-)){1,61}[a-z0-9]$"#,
-        sentence: "It must be a minimum length of 3 characters and maximum length of 63 characters, contain only digits, lowercase letters, and "
+        message: "It must be a minimum length of 3 characters and maximum length of 63 characters, contain only digits, lowercase letters, and "
             + "hyphens (-), but cannot begin or end with a hyphen."
     ) { text in
         let words = text.split(separator: "-", omittingEmptySubsequences: false)
@@ -97,7 +97,7 @@ extension IAMText.Rule {
     }
 
     static let document = Self(
-        pattern: #"[\u0009\u000A\u000D\u0020-\u00FF]+"#, sentence: "It must contain only printable ASCII characters."
+        pattern: #"[\u0009\u000A\u000D\u0020-\u00FF]+"#, message: "It must contain only printable ASCII characters."
     ) { text in
         text.unicodeScalars.allSatisfy { 0x20...0xFF ~= $0.value || $0 == "\t" || $0 == "\n" || $0 == "\r" }
     }
@@ -106,7 +106,7 @@ extension IAMText.Rule {
     }
 
     static let tagKey = Self(pattern: #"[\p{L}\p{Z}\p{N}_.:/=+\-@]+"#) { !$0.isEmpty && isTagText($0) }
-    static let tagValue = Self(pattern: #"[\p{L}\p{Z}\p{N}_.:/=+\-@]*"#, holds: isTagText)
+    static let tagValue = Self(pattern: #"[\p{L}\p{Z}\p{N}_.:/=+\-@]*"#, matches: isTagText)
 
     @Sendable private static func isTagText(_ text: String) -> Bool {
         text.unicodeScalars.allSatisfy { scalar in

@@ -1,20 +1,20 @@
 internal import API
 internal import JSON
 
-/// Text in an input of IAM. A refusal never shows it (iam-api.md 3.4).
+/// The shape of a string in an IAM request. Validation errors never show its value (iam-api.md 3.4).
 struct IAMText: ScalarShape {
-    /// A rule for the whole text.
+    /// A rule that the whole string must satisfy.
     struct Rule: Sendable {
-        /// As the model has it.
+        /// The regular expression from IAM's model.
         let pattern: String
-        /// What AWS says in place of the pattern, behind "The specified value for x is invalid."
-        var sentence: String?
-        let holds: @Sendable (String) -> Bool
+        /// The message that AWS uses instead of the pattern, after "The specified value for x is invalid."
+        var message: String?
+        let matches: @Sendable (String) -> Bool
     }
 
     var length: ClosedRange<Int>?
     var rule: Rule?
-    /// Whether the model forbids null in lists of it, which texts about such lists say.
+    /// Whether the model forbids null in lists of this shape. Validation errors for such lists mention that constraint.
     var isNeverNull = false
 
     let isSensitive = true
@@ -25,10 +25,10 @@ struct IAMText: ScalarShape {
         self.rule = rule
     }
 
-    /// The same with a limit on its length, which AWS enforces for new things only.
-    func new(_ length: ClosedRange<Int>) -> IAMText { IAMText(length, rule) }
+    /// Returns the same shape with a length limit, which AWS enforces only when creating an entity.
+    func withLength(_ length: ClosedRange<Int>) -> IAMText { IAMText(length, rule) }
 
-    /// The rule is not looked at here if AWS has a sentence for it: see ``refusal(of:at:)``.
+    /// Skips the rule if AWS has a specific message for it; ``refusal(of:at:)`` checks it then.
     func read(_ value: JSONValue, at path: MemberPath, _ problems: inout Problems) -> String? {
         guard case .string(let text) = value else {
             problems.wrongType(TypeMismatch.scalar(value, as: "a String"))
@@ -40,16 +40,17 @@ struct IAMText: ScalarShape {
 
     func constraints(on text: String) -> [Constraint] {
         var result = length.map { Constraint.length($0, text.unicodeScalars.count) } ?? []
-        if let rule, rule.sentence == nil {
-            result.append(Constraint(text: "Member must satisfy regular expression pattern: \(rule.pattern)", holds: rule.holds(text)))
+        if let rule, rule.message == nil {
+            result.append(Constraint(text: "Member must satisfy regular expression pattern: \(rule.pattern)", holds: rule.matches(text)))
         }
         if isNeverNull { result.append(Constraint(text: "Member must not be null", holds: true)) }
         return result
     }
 
-    /// AWS's sentence for text that breaks the rule; nil if there is none, or nothing is broken.
+    /// Returns AWS's specific message if the text breaks the rule; nil if the text is valid or there is no such
+    /// message.
     func refusal(of text: String, at path: MemberPath) -> String? {
-        guard let rule, let sentence = rule.sentence, !rule.holds(text) else { return nil }
+        guard let rule, let sentence = rule.message, !rule.matches(text) else { return nil }
         return "The specified value for \(path) is invalid. \(sentence)"
     }
 }

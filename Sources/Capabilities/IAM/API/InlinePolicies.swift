@@ -1,22 +1,22 @@
 internal import API
 internal import Identities
 
-// Inline policies (iam-api.md 6.1), the same for users, groups and roles.
+// Inline policy operations (iam-api.md 6.1), shared by users, groups and roles.
 
-/// A policy of one holder.
+/// A request that names one inline policy of a user, group or role.
 struct InlinePolicyRequest<Subject: PolicyHolderSubject>: SubjectNaming {
     let name: String
     let policyName: String
 
     init(reading members: inout IAMMembers) {
-        name = members.required(Subject.member, Subject.shape)
+        name = members.required(Subject.memberName, Subject.shape)
         policyName = members.required("PolicyName", IAMShapes.name)
     }
 }
 
 /// PutUserPolicy, PutGroupPolicy, PutRolePolicy.
 enum PutInlinePolicy<Subject: PolicyHolderSubject>: IAMChange {
-    static var name: String { "Put\(Subject.word)Policy" }
+    static var name: String { "Put\(Subject.entityType)Policy" }
 
     struct Request: SubjectNaming {
         let name: String
@@ -26,7 +26,7 @@ enum PutInlinePolicy<Subject: PolicyHolderSubject>: IAMChange {
         init(reading members: inout IAMMembers) {
             document = members.required("PolicyDocument", IAMShapes.document)
             policyName = members.required("PolicyName", IAMShapes.newName)
-            name = members.required(Subject.member, Subject.shape)
+            name = members.required(Subject.memberName, Subject.shape)
         }
     }
 
@@ -38,7 +38,7 @@ enum PutInlinePolicy<Subject: PolicyHolderSubject>: IAMChange {
 
 /// GetUserPolicy, GetGroupPolicy, GetRolePolicy.
 enum GetInlinePolicy<Subject: PolicyHolderSubject>: IAMRead {
-    static var name: String { "Get\(Subject.word)Policy" }
+    static var name: String { "Get\(Subject.entityType)Policy" }
 
     struct Output: XMLOutput {
         let holder: String
@@ -46,7 +46,7 @@ enum GetInlinePolicy<Subject: PolicyHolderSubject>: IAMRead {
         let document: String
 
         func write(to xml: inout XMLWriter) {
-            xml.element(Subject.member, holder)
+            xml.element(Subject.memberName, holder)
             xml.element("PolicyName", name)
             xml.element("PolicyDocument", document: document)
         }
@@ -62,7 +62,7 @@ enum GetInlinePolicy<Subject: PolicyHolderSubject>: IAMRead {
 
 /// DeleteUserPolicy, DeleteGroupPolicy, DeleteRolePolicy.
 enum DeleteInlinePolicy<Subject: PolicyHolderSubject>: IAMChange {
-    static var name: String { "Delete\(Subject.word)Policy" }
+    static var name: String { "Delete\(Subject.entityType)Policy" }
 
     static func apply(
         _ request: InlinePolicyRequest<Subject>, to iam: inout AccountIdentities, _ call: Call
@@ -74,7 +74,7 @@ enum DeleteInlinePolicy<Subject: PolicyHolderSubject>: IAMChange {
 
 /// ListUserPolicies, ListGroupPolicies, ListRolePolicies.
 enum ListInlinePolicies<Subject: PolicyHolderSubject>: IAMRead {
-    static var name: String { "List\(Subject.word)Policies" }
+    static var name: String { "List\(Subject.entityType)Policies" }
 
     struct Output: XMLOutput {
         let names: Page<String>

@@ -11,7 +11,7 @@ enum CreateInstanceProfile: IAMChange {
         typealias Subject = InstanceProfileSubject
         let name: String
         let path: String
-        let tags: [Tag]
+        let tags: [IAMTag]
 
         init(reading members: inout IAMMembers) {
             name = members.required("InstanceProfileName", IAMShapes.instanceProfileName)
@@ -81,11 +81,11 @@ enum ListInstanceProfilesForRole: IAMRead {
     }
 }
 
-// MARK: Roles in them
+// MARK: Roles in instance profiles
 
 struct ProfileRoleRequest: SubjectNaming {
     typealias Subject = InstanceProfileSubject
-    /// The profile's.
+    /// The instance profile's name.
     let name: String
     let roleName: String
 
@@ -98,7 +98,7 @@ struct ProfileRoleRequest: SubjectNaming {
 enum AddRoleToInstanceProfile: IAMChange {
     static let name = "AddRoleToInstanceProfile"
 
-    /// Who uses the profile has the rights of the role. So whoever puts it there must be allowed to pass it on.
+    /// Anyone who uses the profile gets the role's permissions, so adding a role requires iam:PassRole on it.
     struct Request: SubjectNaming {
         typealias Subject = InstanceProfileSubject
         let profile: ProfileRoleRequest
@@ -106,7 +106,7 @@ enum AddRoleToInstanceProfile: IAMChange {
 
         init(reading members: inout IAMMembers) { profile = ProfileRoleRequest(reading: &members) }
 
-        func furtherRights(_ call: Call) -> [Right] { [Right("iam:PassRole", on: call.resource("role", profile.roleName))] }
+        func additionalRights(_ call: Call) -> [RequiredPermission] { [RequiredPermission("iam:PassRole", on: call.resource("role", profile.roleName))] }
         func condition(_ key: ConditionKey) -> ContextValue? { key == .passedToService ? .text("ec2.amazonaws.com") : nil }
     }
 

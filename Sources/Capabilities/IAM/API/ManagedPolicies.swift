@@ -12,7 +12,7 @@ enum CreatePolicy: IAMChange {
         let path: String
         let document: String
         let description: String?
-        let tags: [Tag]
+        let tags: [IAMTag]
 
         init(reading members: inout IAMMembers) {
             description = members.optional("Description", IAMShapes.policyDescription)
@@ -90,7 +90,7 @@ enum ListPolicies: IAMRead {
     }
 }
 
-/// ListEntitiesForPolicy: who uses a policy.
+/// ListEntitiesForPolicy: lists the users, groups and roles that use a policy.
 enum ListEntitiesForPolicy: IAMRead {
     static let name = "ListEntitiesForPolicy"
 
@@ -110,7 +110,7 @@ enum ListEntitiesForPolicy: IAMRead {
     }
 
     struct Output: XMLOutput {
-        let users: Page<PolicyUser>
+        let users: Page<PolicyEntity>
 
         func write(to xml: inout XMLWriter) {
             for kind in [EntityKind.group, .user, .role] {
@@ -125,7 +125,7 @@ enum ListEntitiesForPolicy: IAMRead {
 
     static func answer(_ request: Request, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output {
         Output(
-            users: try iam.users(
+            users: try iam.entities(
                 ofPolicy: request.name, try request.path.page.request(), kind: request.kind, pathPrefix: request.path.pathPrefix ?? "/",
                 usage: request.usage))
     }

@@ -13,9 +13,9 @@ enum CreateOpenIDConnectProvider: IAMChange {
         let url: String
         let clientIDs: [String]
         let thumbprints: [String]
-        let tags: [Identities.Tag]
+        let tags: [Identities.IAMTag]
 
-        /// In the order in which AWS tells their faults.
+        /// Reads the members in the order in which AWS reports their validation errors.
         init(reading members: inout IAMMembers) {
             clientIDs = members.optional("ClientIDList", IAMShapes.clientIDs) ?? []
             thumbprints = members.optional("ThumbprintList", IAMShapes.thumbprints) ?? []
@@ -88,7 +88,7 @@ enum DeleteOpenIDConnectProvider: IAMChange {
     }
 }
 
-/// ListOpenIDConnectProviders: all of them, without pages.
+/// ListOpenIDConnectProviders: returns all providers, without pagination.
 enum ListOpenIDConnectProviders: IAMRead {
     static let name = "ListOpenIDConnectProviders"
 
@@ -98,9 +98,9 @@ enum ListOpenIDConnectProviders: IAMRead {
         func write(to xml: inout XMLWriter) { xml.list("OpenIDConnectProviderList", arns) { $1.element("Arn", $0) } }
     }
 
-    static func subject(of request: NoRequest, _ call: Call) -> Resource { call.resources("oidc-provider", path: nil) }
+    static func subject(of request: EmptyIAMRequest, _ call: Call) -> Resource { call.resources("oidc-provider", path: nil) }
 
-    static func answer(_ request: NoRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output {
+    static func answer(_ request: EmptyIAMRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output {
         Output(arns: iam.allOpenIDProviders.map(\.arn))
     }
 }
@@ -125,7 +125,7 @@ enum UpdateOpenIDConnectProviderThumbprint: IAMChange {
     }
 }
 
-// MARK: Client ids
+// MARK: Client IDs
 
 struct ClientIDRequest: SubjectNaming {
     typealias Subject = OpenIDProviderSubject

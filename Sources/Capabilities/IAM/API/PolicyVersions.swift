@@ -3,7 +3,7 @@ internal import Identities
 
 // Versions of managed policies (iam-api.md 6.2).
 
-/// CreatePolicyVersion: the answer leaves out the document.
+/// CreatePolicyVersion: the response omits the document.
 enum CreatePolicyVersion: IAMChange {
     static let name = "CreatePolicyVersion"
 
@@ -26,7 +26,7 @@ enum CreatePolicyVersion: IAMChange {
     }
 }
 
-/// One version of a policy.
+/// A request that names one version of a policy.
 struct PolicyVersionRequest: SubjectNaming {
     typealias Subject = PolicySubject
     let name: String

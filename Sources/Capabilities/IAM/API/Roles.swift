@@ -1,11 +1,11 @@
 internal import API
 internal import Identities
 
-// Roles (iam-api.md section 7). Each call leaves out other members of the role.
+// Roles (iam-api.md section 7). Each operation's response omits different members of the role.
 
 enum CreateRole: IAMChange {
     static let name = "CreateRole"
-    static let looksAtOthers = true
+    static let readsOtherAccounts = true
 
     struct Request: BoundedRequest {
         typealias Subject = RoleSubject
@@ -15,7 +15,7 @@ enum CreateRole: IAMChange {
         let description: String?
         let maxSessionDuration: Int
         let boundary: String?
-        let tags: [Tag]
+        let tags: [IAMTag]
 
         init(reading members: inout IAMMembers) {
             trustPolicy = members.required("AssumeRolePolicyDocument", IAMShapes.document)
@@ -72,7 +72,7 @@ enum ListRoles: IAMRead {
     }
 }
 
-/// UpdateRole has an output shape without members, and clients want to see it.
+/// UpdateRole's output shape has no members, but clients expect its empty result element.
 enum UpdateRole: IAMChange {
     static let name = "UpdateRole"
 
@@ -124,7 +124,7 @@ enum UpdateRoleDescription: IAMChange {
 
 enum UpdateAssumeRolePolicy: IAMChange {
     static let name = "UpdateAssumeRolePolicy"
-    static let looksAtOthers = true
+    static let readsOtherAccounts = true
 
     struct Request: SubjectNaming {
         typealias Subject = RoleSubject

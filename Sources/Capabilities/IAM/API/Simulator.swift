@@ -3,14 +3,14 @@ internal import Identities
 internal import Policies
 internal import State
 
-// What would policies say? (iam-api.md 6.5)
+// The policy simulator (iam-api.md 6.5).
 
-/// SimulatePrincipalPolicy: about a user, a group or a role.
+/// SimulatePrincipalPolicy: simulates the policies of a user, group or role.
 enum SimulatePrincipalPolicy: IAMOperation {
     static let cost = CostClass.query
 
     typealias Input = IAMInput<Request>
-    typealias Output = WrittenXML
+    typealias Output = PrerenderedXML
 
     static let name = "SimulatePrincipalPolicy"
     static let isReadOnly = true
@@ -26,20 +26,20 @@ enum SimulatePrincipalPolicy: IAMOperation {
     }
 
     static func subject(of request: Request, _ call: Call) -> Resource {
-        // Of what is no ARN the answer says so.
+        // Authorize an invalid ARN as `*`; the simulation then reports it as invalid.
         let arn = ResourceName(arn: request.principal) == nil ? "*" : request.principal
         return .identity(arn: arn, shown: arn)
     }
 
-    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<WrittenXML> { try input.request.simulation.answer(call) }
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PrerenderedXML> { try input.request.simulation.answer(call) }
 }
 
-/// SimulateCustomPolicy: about documents, whoever has them.
+/// SimulateCustomPolicy: simulates the given policy documents, independently of any principal.
 enum SimulateCustomPolicy: IAMOperation {
     static let cost = CostClass.query
 
     typealias Input = IAMInput<Request>
-    typealias Output = WrittenXML
+    typealias Output = PrerenderedXML
 
     static let name = "SimulateCustomPolicy"
     static let isReadOnly = true
@@ -52,37 +52,37 @@ enum SimulateCustomPolicy: IAMOperation {
 
     static func subject(of request: Request, _ call: Call) -> Resource { .wholeAccount }
 
-    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<WrittenXML> { try input.request.simulation.answer(call) }
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PrerenderedXML> { try input.request.simulation.answer(call) }
 }
 
-/// What both have.
+/// The request members that both simulation operations share.
 struct SimulationMembers: Sendable {
-    private let question: Simulation
+    private let simulation: Simulation
     private let context: [ContextEntry]
     private let page: PageMembers
 
-    /// - Parameter principal: Nil if the question is about documents, of which there must be some then.
+    /// - Parameter principal: Nil to simulate only documents, in which case `PolicyInputList` is required.
     init(reading members: inout IAMMembers, principal: String?) {
         let documents = QueryList(StringListShape(element: IAMText(1...131_072)))
-        var question = Simulation()
-        question.principal = principal
-        question.documents = principal == nil ? members.required("PolicyInputList", documents) : members.optional("PolicyInputList", documents) ?? []
-        question.boundaries = members.optional("PermissionsBoundaryPolicyInputList", documents) ?? []
-        question.actions = members.required("ActionNames", QueryList(StringListShape(element: IAMText(3...128))))
-        question.resources = members.optional("ResourceArns", QueryList(StringListShape(element: IAMText(1...2048)))) ?? []
-        question.resourcePolicy = members.optional("ResourcePolicy", IAMText(1...131_072))
-        question.resourceOwner = members.optional("ResourceOwner", IAMText(1...2048))
-        question.caller = members.optional("CallerArn", IAMText(1...2048))
+        var parsed = Simulation()
+        parsed.principal = principal
+        parsed.documents = principal == nil ? members.required("PolicyInputList", documents) : members.optional("PolicyInputList", documents) ?? []
+        parsed.boundaries = members.optional("PermissionsBoundaryPolicyInputList", documents) ?? []
+        parsed.actions = members.required("ActionNames", QueryList(StringListShape(element: IAMText(3...128))))
+        parsed.resources = members.optional("ResourceArns", QueryList(StringListShape(element: IAMText(1...2048)))) ?? []
+        parsed.resourcePolicy = members.optional("ResourcePolicy", IAMText(1...131_072))
+        parsed.resourceOwner = members.optional("ResourceOwner", IAMText(1...2048))
+        parsed.caller = members.optional("CallerArn", IAMText(1...2048))
         context = members.optional("ContextEntries", QueryList(StructureListShape(ContextEntry.self, count: 0...QueryForm.parametersMax))) ?? []
-        self.question = question
+        self.simulation = parsed
         page = PageMembers(reading: &members)
     }
 
-    /// Compiles the documents, decides and writes the answer off the event loop.
-    func answer(_ call: Call) throws(APIError) -> Reply<WrittenXML> {
+    /// Compiles the documents, evaluates them and writes the response, all off the event loop.
+    func answer(_ call: Call) throws(APIError) -> Reply<PrerenderedXML> {
         try call.identities { $0 }.flatMap { [now = call.now] iam throws(APIError) in
             try call.offload {
-                do throws(IdentityFailure) { return WrittenXML(try results(from: iam, at: now)) } catch {
+                do throws(IdentityFailure) { return PrerenderedXML(try results(from: iam, at: now)) } catch {
                     throw APIError(.identity(error.code), error.message)
                 }
             }
@@ -90,12 +90,12 @@ struct SimulationMembers: Sendable {
     }
 
     private func results(from iam: AccountIdentities, at now: Timestamp) throws(IdentityFailure) -> PageOutput<SimulationResult> {
-        var question = question
-        for entry in context { question.context[entry.key.lowercased()] = entry.value }
-        for key in ["aws:currenttime", "aws:epochtime"] where question.context[key] == nil {
-            question.context[key] = .time(millisecondsSince1970: now.millisecondsSince1970)
+        var resolved = simulation
+        for entry in context { resolved.context[entry.key.lowercased()] = entry.value }
+        for key in ["aws:currenttime", "aws:epochtime"] where resolved.context[key] == nil {
+            resolved.context[key] = .time(millisecondsSince1970: now.millisecondsSince1970)
         }
-        return PageOutput("EvaluationResults", try iam.simulate(question, try page.request())) { $1.simulationResult($0) }
+        return PageOutput("EvaluationResults", try iam.simulate(resolved, try page.request())) { $1.simulationResult($0) }
     }
 }
 
@@ -114,24 +114,25 @@ private struct ContextEntry: InputStructure {
 
 extension XMLWriter {
     fileprivate mutating func simulationResult(_ result: SimulationResult) {
-        let results = result.onResources
+        let results = result.resourceResults
         element("EvalActionName", result.action)
-        // The name of one resource says what the others are not.
+        // With several resources use `*`, since naming one would misrepresent the others.
         element("EvalResourceName", results.count == 1 ? results[0].resource : "*")
         element("EvalDecision", result.decision.rawValue)
         details(results)
         guard results.contains(where: { $0.resource != "*" }) else { return }
-        decisionDetails(results.compactMap(\.sides))
+        decisionDetails(results.compactMap(\.crossAccountDecisions))
         list("ResourceSpecificResults", results) { result, xml in
             xml.element("EvalResourceName", result.resource)
             xml.element("EvalResourceDecision", result.decision.rawValue)
             xml.details([result])
-            if let sides = result.sides { xml.decisionDetails([sides]) }
+            if let sides = result.crossAccountDecisions { xml.decisionDetails([sides]) }
         }
     }
 
-    /// Empty within one account.
-    private mutating func decisionDetails(_ sides: [SimulationResult.Sides]) {
+    /// Writes the identity and resource policy decisions of a cross-account request. The element is empty within one
+    /// account.
+    private mutating func decisionDetails(_ sides: [SimulationResult.CrossAccountDecisions]) {
         element("EvalDecisionDetails") { xml in
             guard !sides.isEmpty else { return }
             for (kind, decisions) in [("IAM Policy", sides.map(\.identity)), ("Resource Policy", sides.map(\.resource))] {
@@ -150,7 +151,7 @@ extension XMLWriter {
         }
     }
 
-    private mutating func details(_ results: [SimulationResult.OnResource]) {
+    private mutating func details(_ results: [SimulationResult.ResourceResult]) {
         var seen: Set<SimulationResult.Statement> = []
         list("MatchedStatements", results.flatMap(\.statements).filter { seen.insert($0).inserted }) { statement, xml in
             xml.element("SourcePolicyId", statement.policy)

@@ -1,88 +1,89 @@
 internal import API
 internal import Identities
 
-/// A kind of thing that families of operations are about: PutUserPolicy, PutGroupPolicy and PutRolePolicy differ in nothing else.
+/// The entity type of a family of operations. For example, PutUserPolicy, PutGroupPolicy and PutRolePolicy differ only
+/// in this type.
 protocol IAMSubject: SendableMetatype {
-    /// In names of operations: `User`.
-    static var word: String { get }
-    /// The member that tells which one: `UserName`.
-    static var member: String { get }
+    /// The type's name as used in operation names, such as `User`.
+    static var entityType: String { get }
+    /// The request member that identifies the entity, such as `UserName`.
+    static var memberName: String { get }
     static var shape: IAMText { get }
     static func resource(_ name: String, _ call: Call) -> Resource
 }
 
-/// A user, a group or a role.
+/// An entity type that can hold policies: a user, group or role.
 protocol PolicyHolderSubject: IAMSubject {
     static func holder(_ name: String) -> PolicyHolder
 }
 
-/// A user or a role.
+/// An entity type that can have a permissions boundary: a user or role.
 protocol BoundedSubject: IAMSubject {
     static func setBoundary(_ arn: String?, of name: String, in iam: inout AccountIdentities) throws(IdentityFailure)
 }
 
 protocol TaggedSubject: IAMSubject {
-    static func thing(_ name: String) -> TaggedThing
+    static func taggableResource(_ name: String) -> TaggableResource
 }
 
 extension IAMSubject {
-    static var member: String { "\(word)Name" }
+    static var memberName: String { "\(entityType)Name" }
     static var shape: IAMText { IAMShapes.name }
 }
 
 enum UserSubject: PolicyHolderSubject, BoundedSubject, TaggedSubject {
-    static let word = "User"
+    static let entityType = "User"
     static func resource(_ name: String, _ call: Call) -> Resource { call.resource("user", name, shown: "user \(name)") }
     static func holder(_ name: String) -> PolicyHolder { .user(name) }
-    static func thing(_ name: String) -> TaggedThing { .user(name) }
+    static func taggableResource(_ name: String) -> TaggableResource { .user(name) }
     static func setBoundary(_ arn: String?, of name: String, in iam: inout AccountIdentities) throws(IdentityFailure) {
         try iam.setBoundary(arn, ofUser: name)
     }
 }
 
 enum GroupSubject: PolicyHolderSubject {
-    static let word = "Group"
+    static let entityType = "Group"
     static func resource(_ name: String, _ call: Call) -> Resource { call.resource("group", name, shown: "group \(name)") }
     static func holder(_ name: String) -> PolicyHolder { .group(name) }
 }
 
 enum RoleSubject: PolicyHolderSubject, BoundedSubject, TaggedSubject {
-    static let word = "Role"
+    static let entityType = "Role"
     static func resource(_ name: String, _ call: Call) -> Resource { call.resource("role", name, shown: "role \(name)") }
     static func holder(_ name: String) -> PolicyHolder { .role(name) }
-    static func thing(_ name: String) -> TaggedThing { .role(name) }
+    static func taggableResource(_ name: String) -> TaggableResource { .role(name) }
     static func setBoundary(_ arn: String?, of name: String, in iam: inout AccountIdentities) throws(IdentityFailure) {
         try iam.setBoundary(arn, ofRole: name)
     }
 }
 
 enum InstanceProfileSubject: TaggedSubject {
-    static let word = "InstanceProfile"
+    static let entityType = "InstanceProfile"
     static var shape: IAMText { IAMShapes.instanceProfileName }
     static func resource(_ name: String, _ call: Call) -> Resource { call.resource("instance-profile", name, shown: "instance profile \(name)") }
-    static func thing(_ name: String) -> TaggedThing { .instanceProfile(name) }
+    static func taggableResource(_ name: String) -> TaggableResource { .instanceProfile(name) }
 }
 
-/// A managed policy, which is known by its ARN.
+/// A managed policy, which is identified by its ARN.
 enum PolicySubject: TaggedSubject {
-    static let word = "Policy"
-    static let member = "PolicyArn"
+    static let entityType = "Policy"
+    static let memberName = "PolicyArn"
     static var shape: IAMText { IAMShapes.arn }
     static func resource(_ arn: String, _ call: Call) -> Resource { .identity(arn: arn, shown: "policy \(arn)") }
-    static func thing(_ arn: String) -> TaggedThing { .policy(arn: arn) }
+    static func taggableResource(_ arn: String) -> TaggableResource { .policy(arn: arn) }
 }
 
 enum OpenIDProviderSubject: TaggedSubject {
-    static let word = "OpenIDConnectProvider"
-    static let member = "OpenIDConnectProviderArn"
+    static let entityType = "OpenIDConnectProvider"
+    static let memberName = "OpenIDConnectProviderArn"
     static var shape: IAMText { IAMShapes.arn }
     static func resource(_ arn: String, _ call: Call) -> Resource { .identity(arn: arn, shown: arn) }
-    static func thing(_ arn: String) -> TaggedThing { .openIDProvider(arn: arn) }
+    static func taggableResource(_ arn: String) -> TaggableResource { .openIDProvider(arn: arn) }
 }
 
 // MARK: Requests that many operations share
 
-/// A request that tells which thing the call does something to.
+/// A request that names the entity that the call targets.
 protocol SubjectNaming: IAMRequest {
     associatedtype Subject: IAMSubject
     /// The name or ARN.
@@ -93,7 +94,7 @@ extension IAMOperation where Request: SubjectNaming {
     static func subject(of request: Request, _ call: Call) -> Resource { Request.Subject.resource(request.name, call) }
 }
 
-/// A request that may name a user. Who names none means itself.
+/// A request that may name a user. Without a name, it targets the caller.
 protocol UserNaming: IAMRequest {
     var userName: String? { get }
 }
@@ -108,14 +109,14 @@ struct OptionalUserRequest: UserNaming {
     init(reading members: inout IAMMembers) { userName = members.optional("UserName", IAMShapes.name) }
 }
 
-/// Which one, and nothing else.
+/// A request that only names an entity.
 struct SubjectRequest<Subject: IAMSubject>: SubjectNaming {
     let name: String
 
-    init(reading members: inout IAMMembers) { name = members.required(Subject.member, Subject.shape) }
+    init(reading members: inout IAMMembers) { name = members.required(Subject.memberName, Subject.shape) }
 }
 
-/// Which part of a list.
+/// The pagination members of a list request.
 struct PageMembers: IAMRequest {
     private let marker: String?
     private let maxItems: Int?
@@ -128,18 +129,18 @@ struct PageMembers: IAMRequest {
     func request() throws(IdentityFailure) -> PageRequest { try PageRequest(marker: marker, count: maxItems) }
 }
 
-/// Which one has the list, and which part of it.
+/// A request for one page of a list that belongs to an entity.
 struct SubjectPageRequest<Subject: IAMSubject>: SubjectNaming {
     let name: String
     let page: PageMembers
 
     init(reading members: inout IAMMembers) {
-        name = members.required(Subject.member, Subject.shape)
+        name = members.required(Subject.memberName, Subject.shape)
         page = PageMembers(reading: &members)
     }
 }
 
-/// A part of the things under a path.
+/// A request for one page of the entities under a path.
 struct PathPageRequest: IAMRequest {
     let pathPrefix: String?
     let page: PageMembers

@@ -1,36 +1,37 @@
 internal import API
 internal import Identities
 
-// What users of AWS can have besides access keys, and users here do not. Clients ask for it before they delete a user (iam-api.md section 2).
+// Credentials that AWS users can have besides access keys, and that Conclave does not support. Clients list them before
+// they delete a user (iam-api.md section 2).
 
-/// Which list of credentials there is none of.
-protocol NoCredentials: SendableMetatype {
-    /// Of the operation: `MFADevices`.
-    static var word: String { get }
-    /// The list in the answer.
-    static var list: String { get }
+/// A credential type whose list is always empty.
+protocol UnsupportedCredentials: SendableMetatype {
+    /// The type's name in the operation's name, such as `MFADevices`.
+    static var typeName: String { get }
+    /// The name of the list element in the response.
+    static var listName: String { get }
 }
 
-extension NoCredentials {
-    static var list: String { word }
+extension UnsupportedCredentials {
+    static var listName: String { typeName }
 }
 
-enum NoSSHPublicKeys: NoCredentials { static let word = "SSHPublicKeys" }
-enum NoMFADevices: NoCredentials { static let word = "MFADevices" }
-enum NoServiceSpecificCredentials: NoCredentials { static let word = "ServiceSpecificCredentials" }
+enum NoSSHPublicKeys: UnsupportedCredentials { static let typeName = "SSHPublicKeys" }
+enum NoMFADevices: UnsupportedCredentials { static let typeName = "MFADevices" }
+enum NoServiceSpecificCredentials: UnsupportedCredentials { static let typeName = "ServiceSpecificCredentials" }
 
-enum NoSigningCertificates: NoCredentials {
-    static let word = "SigningCertificates"
-    static let list = "Certificates"
+enum NoSigningCertificates: UnsupportedCredentials {
+    static let typeName = "SigningCertificates"
+    static let listName = "Certificates"
 }
 
 /// ListSSHPublicKeys, ListMFADevices, ListServiceSpecificCredentials, ListSigningCertificates: empty for every user that exists.
-enum ListCredentials<Credentials: NoCredentials>: IAMRead {
-    static var name: String { "List\(Credentials.word)" }
+enum ListCredentials<Credentials: UnsupportedCredentials>: IAMRead {
+    static var name: String { "List\(Credentials.typeName)" }
 
     struct Output: XMLOutput {
         func write(to xml: inout XMLWriter) {
-            xml.list(Credentials.list, [])
+            xml.list(Credentials.listName, [])
             xml.endOfPage(nil)
         }
     }
@@ -41,7 +42,7 @@ enum ListCredentials<Credentials: NoCredentials>: IAMRead {
     }
 }
 
-/// ListVirtualMFADevices: empty, and about no user in particular.
+/// ListVirtualMFADevices: always empty, and not tied to a user.
 enum ListVirtualMFADevices: IAMRead {
     static let name = "ListVirtualMFADevices"
 
@@ -60,7 +61,7 @@ enum ListVirtualMFADevices: IAMRead {
     }
 }
 
-// MARK: Nobody has a password.
+// MARK: Login profiles, which never exist because users have no passwords
 
 enum GetLoginProfile: IAMRead {
     static let name = "GetLoginProfile"

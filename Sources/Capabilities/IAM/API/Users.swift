@@ -11,7 +11,7 @@ enum CreateUser: IAMChange {
         let name: String
         let path: String
         let boundary: String?
-        let tags: [Tag]
+        let tags: [IAMTag]
 
         init(reading members: inout IAMMembers) {
             path = members.optional("Path", IAMShapes.path) ?? "/"
@@ -28,7 +28,7 @@ enum CreateUser: IAMChange {
     static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> ElementOutput {
         let user = try iam.createUser(
             request.name, path: request.path, boundary: request.boundary, tags: request.tags, id: call.newID(.user), at: call.second)
-        return ElementOutput("User") { $0.user(user, isWhole: true) }
+        return ElementOutput("User") { $0.user(user, includesDetails: true) }
     }
 }
 
@@ -37,7 +37,7 @@ enum GetUser: IAMRead {
 
     static func answer(_ request: OptionalUserRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> ElementOutput {
         let user = try iam.user(try call.user(request.userName))
-        return ElementOutput("User") { $0.user(user, isWhole: true) }
+        return ElementOutput("User") { $0.user(user, includesDetails: true) }
     }
 }
 
@@ -56,9 +56,9 @@ enum UpdateUser: IAMChange {
             name = members.required("UserName", IAMShapes.name)
         }
 
-        /// AWS asks for the right on what it is and on what it will be.
-        func furtherRights(_ call: Call) -> [Right] {
-            [Right("iam:UpdateUser", on: .renamed(arn: call.arn("user/\(name)"), name: newName, path: newPath))]
+        /// AWS requires the permission on both the old and the new ARN.
+        func additionalRights(_ call: Call) -> [RequiredPermission] {
+            [RequiredPermission("iam:UpdateUser", on: .renamed(arn: call.arn("user/\(name)"), name: newName, path: newPath))]
         }
     }
 
@@ -83,6 +83,6 @@ enum ListUsers: IAMRead {
     static func subject(of request: PathPageRequest, _ call: Call) -> Resource { call.resources("user", path: request.pathPrefix) }
 
     static func answer(_ request: PathPageRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> PageOutput<User> {
-        PageOutput("Users", iam.users(try request.page.request(), pathPrefix: request.pathPrefix ?? "/")) { $1.user($0, isWhole: false) }
+        PageOutput("Users", iam.users(try request.page.request(), pathPrefix: request.pathPrefix ?? "/")) { $1.user($0, includesDetails: false) }
     }
 }

@@ -1,14 +1,14 @@
-/// An account, as its operator sees it.
+/// An account as shown to the cluster's operator.
 package struct AccountOverview: Codable, Equatable, Sendable {
     package enum State: String, Codable, Sendable {
         case open
-        /// Nobody can call.
+        /// All calls from the account are refused.
         case disabled
     }
 
     package struct RootKey: Codable, Equatable, Sendable {
         private enum CodingKeys: String, CodingKey {
-            // As the coders of snake case write an abbreviation.
+            // Spelled "Id" because that is how the snake-case coders convert the abbreviation.
             case id = "accessKeyId"
             case isActive = "active"
             case createdAt
@@ -20,10 +20,10 @@ package struct AccountOverview: Codable, Equatable, Sendable {
         package let createdAt: Int64
     }
 
-    /// 12 digits.
+    /// The 12-digit account number.
     package let account: String
     package let alias: String?
     package let state: State
-    /// The oldest first.
+    /// Sorted oldest first.
     package let rootKeys: [RootKey]
 }

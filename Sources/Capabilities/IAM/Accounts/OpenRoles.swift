@@ -6,7 +6,7 @@ internal import Operator
 internal import Policies
 internal import State
 
-/// The roles of an account whose trust policies let in callers that they do not name.
+/// Indexes the roles of an account whose trust policies admit callers that they do not name.
 struct OpenRoles: RowGroup {
     private static let accountByteCount = MemoryLayout<UInt64>.size
 
@@ -20,7 +20,7 @@ struct OpenRoles: RowGroup {
         return [Self(account: account, isPublic: role.exposure.isPublic): Timestamp(millisecondsSince1970: 0)]
     }
 
-    /// Reads the first roles of each account, and counts the others.
+    /// Lists the first roles of each account individually, and only counts the rest.
     static func findings(in store: StateStore) throws -> [Finding] {
         try store.withIndex(Self.self) { index, txn in
             var findings: [Finding] = []
@@ -29,7 +29,7 @@ struct OpenRoles: RowGroup {
                     finding(of: role, in: account, partition: store.scope.partition)
                 }
                 findings += listed
-                if let last = listed.last, entries.count > listed.count { findings.append(last.andMore(entries.count - listed.count)) }
+                if let last = listed.last, entries.count > listed.count { findings.append(last.overflow(entries.count - listed.count)) }
             }
             return findings
         }

@@ -4,18 +4,19 @@ internal import Identities
 internal import Providers
 internal import State
 
-/// The keys that an OpenID Connect provider signs its tokens with, as the operator sees them.
+/// The operator's view of the keys with which an OpenID Connect provider signs its tokens.
 package struct ProviderKeys: Codable, Equatable, Sendable {
-    /// ARN.
+    /// The provider's ARN.
     package let provider: String
-    /// Names of the registered keys.
+    /// The IDs of the registered keys.
     package let keys: [String]
-    /// True if there are none, and this region fetches the issuer's keys; else nil.
+    /// True if no keys are registered and this region fetches them from the issuer; otherwise nil.
     package var keysFetched: Bool?
 }
 
-/// AWS gets the keys from the provider. So does a cluster, where its operator allows that. Keys that the operator registers take their place.
-extension Accounts {
+/// AWS fetches the keys from the provider. A cluster does too if its operator allows it, but keys that the operator
+/// registers take precedence.
+extension AccountManager {
     package func providerKeys(of arn: String) async throws -> ProviderKeys {
         try await services.handle.catchUpUnlessStalled()
         let provider = try provider(arn)
@@ -24,7 +25,7 @@ extension Accounts {
         return ProviderKeys(provider: arn, keys: [], keysFetched: isFetched ? true : nil)
     }
 
-    /// Puts a key set in the place of the one that the provider had.
+    /// Replaces the provider's registered key set.
     package func setProviderKeys(_ text: String, of arn: String) async throws {
         let keySet: JSONWebKeySet
         do throws(JSONWebKeySetError) { keySet = try JSONWebKeySet(text) } catch { throw OperatorError("\(error)") }

@@ -4,7 +4,8 @@ internal import LMDB
 internal import State
 
 extension Salvage {
-    /// Disables every identity that has lost a policy, a group or a boundary, and closes an account that may have been closed.
+    /// Disables every identity that has lost a policy, a group or a boundary, and disables an account that may have
+    /// been disabled before.
     func salvageIdentities() throws {
         let (table, lost) = (store.tables.identities, lost(store.tables.identities))
         if !lost.isEmpty, lost.keys.isEmpty { report("users, groups, roles and policies", "some of unknown names may be lost") }
@@ -21,7 +22,7 @@ extension Salvage {
                 let remedy = "check its rights, then delete its inline policy \(AccountIdentities.lockPolicyName)"
                 report(arn, "has lost a policy, a group or its boundary, and is disabled; \(remedy)")
             }
-            if !rows.keys.contains(AccountIdentities.ownRowKey), lost.mayInclude(prefix + AccountIdentities.ownRowKey) {
+            if !rows.keys.contains(AccountIdentities.settingsRowKey), lost.mayInclude(prefix + AccountIdentities.settingsRowKey) {
                 identities.setDisabled(true)
                 report("account \(account)", "may have been closed, and is closed now; to open it: conclave account enable \(account)")
             }

@@ -3,7 +3,7 @@ internal import CommandLine
 internal import Crypto
 internal import Operator
 
-/// `conclave account ...`: the accounts of a running cluster, through one of its nodes on this machine.
+/// `conclave account ...`: manages the accounts of a running cluster through a node on this machine.
 struct AccountCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "account", abstract: "Create, disable and enable accounts, and create their root keys.",
@@ -19,7 +19,7 @@ struct AccountCommands: AsyncParsableCommand {
         @Option(help: "An alias for the account: 3 to 63 lower-case letters, digits and hyphens.")
         var name: String?
 
-        func run() async throws { try ShownKey(try node.ask(AccountRequest.create(number: id, alias: name))).show(node.format) }
+        func run() async throws { try NewAccessKeyOutput(try node.sendRequest(AccountRequest.create(number: id, alias: name))).show(node.format) }
     }
 
     struct List: AsyncParsableCommand {
@@ -29,7 +29,7 @@ struct AccountCommands: AsyncParsableCommand {
         @OptionGroup var node: RunningNode
 
         func run() async throws {
-            let answer = try node.ask(AccountRequest.list)
+            let answer = try node.sendRequest(AccountRequest.list)
             if node.format == .json { FileHandles.print(answer) } else { FileHandles.print(try AccountList(answer).text) }
         }
     }
@@ -43,8 +43,8 @@ struct AccountCommands: AsyncParsableCommand {
         var id: String
 
         func run() async throws {
-            _ = try node.ask(AccountRequest.setDisabled(true, account: id))
-            node.done("The account \(id) is disabled: its keys are refused on every node. 'conclave account enable \(id)' opens it again.")
+            _ = try node.sendRequest(AccountRequest.setDisabled(true, account: id))
+            node.printSuccess("The account \(id) is disabled: its keys are refused on every node. 'conclave account enable \(id)' opens it again.")
         }
     }
 
@@ -57,8 +57,8 @@ struct AccountCommands: AsyncParsableCommand {
         var id: String
 
         func run() async throws {
-            _ = try node.ask(AccountRequest.setDisabled(false, account: id))
-            node.done("The account \(id) is open.")
+            _ = try node.sendRequest(AccountRequest.setDisabled(false, account: id))
+            node.printSuccess("The account \(id) is open.")
         }
     }
 
@@ -66,7 +66,7 @@ struct AccountCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "root-key", abstract: "Create another root key for an account, which is shown once; or deactivate one with --disable.",
             discussion: """
-                The other root keys go on working. Deactivate a key that is lost: it cannot be activated again.
+                The other root keys keep working. Deactivate a key that is lost: it cannot be activated again.
 
                 Example:
                   conclave account root-key 123456789012 --data-dir /var/lib/conclave
@@ -78,9 +78,9 @@ struct AccountCommands: AsyncParsableCommand {
         var oldKey: String?
 
         func run() async throws {
-            guard let oldKey else { return try ShownKey(try node.ask(AccountRequest.createRootKey(account: id))).show(node.format) }
-            _ = try node.ask(AccountRequest.disableRootKey(oldKey, account: id))
-            node.done("The root key \(oldKey) is deactivated.")
+            guard let oldKey else { return try NewAccessKeyOutput(try node.sendRequest(AccountRequest.createRootKey(account: id))).show(node.format) }
+            _ = try node.sendRequest(AccountRequest.disableRootKey(oldKey, account: id))
+            node.printSuccess("The root key \(oldKey) is deactivated.")
         }
     }
 }

@@ -1,19 +1,19 @@
 internal import AuditRecords
 internal import Operator
 
-/// What `conclave account` asks of a running node.
+/// A request from `conclave account` to a running node.
 enum AccountRequest: AdminRequest {
-    /// The body is an ``AccountList``.
+    /// The answer's body is an ``AccountList``.
     case list
-    /// `number`: nil for a random one. The body is a ``ShownKey``.
+    /// A nil `number` picks a random one. The answer's body is a ``NewAccessKeyOutput``.
     case create(number: String?, alias: String?)
     case setDisabled(Bool, account: String)
-    /// The body is a ``ShownKey``.
+    /// The answer's body is a ``NewAccessKeyOutput``.
     case createRootKey(account: String)
     case disableRootKey(String, account: String)
 
     static var envelope: String? { "account" }
-    var patienceSeconds: Int { 60 }
+    var timeoutSeconds: Int { 60 }
 
     var auditFields: AuditFields? {
         switch self {
@@ -26,15 +26,16 @@ enum AccountRequest: AdminRequest {
     }
 }
 
-/// What `conclave access provider-keys` asks of a running node.
+/// A request from `conclave access provider-keys` to a running node.
 enum ProviderRequest: AdminRequest {
-    /// `keySet`: what the provider shall have from now on; nil to leave it. The body is a ``ProviderKeys``.
+    /// Replaces the provider's keys with `keySet`, or only reads them if it is nil. The answer's body is a
+    /// ``ProviderKeys``.
     case providerKeys(of: String, keySet: String?)
-    /// The body is a ``ProviderKeys``.
+    /// The answer's body is a ``ProviderKeys``.
     case removeProviderKeys(of: String)
 
     static var envelope: String? { nil }
-    var patienceSeconds: Int { 60 }
+    var timeoutSeconds: Int { 60 }
 
     var auditFields: AuditFields? {
         switch self {

@@ -7,53 +7,54 @@ internal import Node
 internal import Operator
 internal import State
 
-/// Answers what operators ask about accounts and identity providers, once the node serves clients. Safe from any thread.
+/// Handles admin requests about accounts and identity providers, once the node serves clients. Thread-safe.
 struct AccountsHandler: Sendable {
     let node: NodeContext
 
     func answer(_ request: AccountRequest) async throws -> AdminHandler.Answer {
-        let accounts = Accounts(try node.services())
+        let accounts = AccountManager(try node.services())
         switch request {
         case .list: return AdminHandler.Answer(json: AccountList(accounts: try await accounts.list()))
-        case .create(let number, let alias): return await show(try await accounts.create(number, alias: alias))
-        case .createRootKey(let account): return await show(try await accounts.createRootKey(of: account))
+        case .create(let number, let alias): return await revealAfterPropagation(try await accounts.create(number, alias: alias))
+        case .createRootKey(let account): return await revealAfterPropagation(try await accounts.createRootKey(of: account))
         case .setDisabled(let isDisabled, let account): try await accounts.setDisabled(isDisabled, account)
         case .disableRootKey(let id, let account): try await accounts.disableRootKey(id, of: account)
         }
-        return AdminHandler.Answer(error: try await node.spread())
+        return AdminHandler.Answer(error: try await node.waitForPropagation())
     }
 
-    /// Waits until every node takes the new key. A node that lags must not cost the only chance to see the secret, so that is no error.
-    private func show(_ key: AccessKey) async -> AdminHandler.Answer {
-        _ = try? await node.spread()
+    /// Waits until every node accepts the new key, then returns it. A lagging node is not an error, because this is the
+    /// only chance to see the secret.
+    private func revealAfterPropagation(_ key: AccessKey) async -> AdminHandler.Answer {
+        _ = try? await node.waitForPropagation()
         return AdminHandler.Answer(showing: key)
     }
 
     func answer(_ request: ProviderRequest) async throws -> AdminHandler.Answer {
-        let accounts = Accounts(try node.services())
+        let accounts = AccountManager(try node.services())
         switch request {
         case .providerKeys(let provider, let keySet):
             if let keySet {
                 try await accounts.setProviderKeys(keySet, of: provider)
-                if let error = try await node.spread() { return AdminHandler.Answer(error: error) }
+                if let error = try await node.waitForPropagation() { return AdminHandler.Answer(error: error) }
             }
             return AdminHandler.Answer(json: try await accounts.providerKeys(of: provider))
         case .removeProviderKeys(let provider):
             try await accounts.removeProviderKeys(of: provider)
-            if let error = try await node.spread() { return AdminHandler.Answer(error: error) }
+            if let error = try await node.waitForPropagation() { return AdminHandler.Answer(error: error) }
             return AdminHandler.Answer(json: try await accounts.providerKeys(of: provider))
         }
     }
 }
 
 extension AdminHandler.Answer {
-    /// The only time that the secret of a key is shown: see ``ShownKey``.
+    /// Builds the only response that ever contains the key's secret. See ``NewAccessKeyOutput``.
     fileprivate init(showing key: AccessKey) {
-        OpenRecord.current?.add {
+        AuditRecordBuilder.current?.add {
             $0.add(.account, key.principal.account)
             $0.add(.issuedKey, key.id)
         }
-        let names = #"{"account":"\#(key.principal.account)","access_key_id":"\#(key.id)","secret_access_key":""#
-        self.init(body: SecretBytes(names, key.secret, #""}"#))
+        let prefix = #"{"account":"\#(key.principal.account)","access_key_id":"\#(key.id)","secret_access_key":""#
+        self.init(body: SecretBytes(prefix, key.secret, #""}"#))
     }
 }

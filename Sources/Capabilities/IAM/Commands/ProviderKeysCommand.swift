@@ -4,7 +4,7 @@ internal import CommandLine
 internal import Crypto
 internal import Operator
 
-/// `conclave access provider-keys`: what the tokens of an OpenID Connect provider are checked with.
+/// `conclave access provider-keys`: manages the keys that verify an OpenID Connect provider's tokens.
 package struct ProviderKeysCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "provider-keys", abstract: "Register the keys of an OpenID Connect provider, or show which it has.",
@@ -33,15 +33,15 @@ package struct ProviderKeysCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let keySet = try file.map { try JSONWebKeySet.read($0).text }
-        let answer = try node.ask(remove ? ProviderRequest.removeProviderKeys(of: provider) : .providerKeys(of: provider, keySet: keySet))
+        let answer = try node.sendRequest(remove ? ProviderRequest.removeProviderKeys(of: provider) : .providerKeys(of: provider, keySet: keySet))
         if node.format == .json { return FileHandles.print(answer) }
-        let shown = try JSONText.value(ProviderKeys.self, from: answer)
-        if shown.keysFetched == true {
+        let providerKeys = try JSONText.value(ProviderKeys.self, from: answer)
+        if providerKeys.keysFetched == true {
             return FileHandles.print("The provider has no registered keys. This region fetches its keys: see 'conclave provider list'.\n")
         }
         FileHandles.print(
-            shown.keys.isEmpty
+            providerKeys.keys.isEmpty
                 ? "The provider has no keys, so none of its tokens are accepted.\n"
-                : "The provider's tokens are accepted if one of these keys has signed them:\n" + shown.keys.map { "  \($0)\n" }.joined())
+                : "The provider's tokens are accepted if one of these keys has signed them:\n" + providerKeys.keys.map { "  \($0)\n" }.joined())
     }
 }

@@ -3,16 +3,16 @@ internal import Access
 internal import Identities
 internal import Policies
 
-/// AssumeRole: credentials for a while, with the rights of a role that trusts the caller (iam-api.md 10.2).
+/// AssumeRole: issues temporary credentials for a role that trusts the caller (iam-api.md 10.2).
 enum AssumeRole: Operation {
     static let name = "AssumeRole"
     static let cost = CostClass.light
-    static let decidesItself = true
+    static let isSelfAuthorizing = true
 
     struct Input: InputStructure {
         let role: String
         let session: SessionRequest
-        let hasDevice: Bool
+        let hasMFA: Bool
 
         init(reading members: inout Members) {
             role = members.required("RoleArn", SessionShapes.roleARN)
@@ -23,7 +23,7 @@ enum AssumeRole: Operation {
             session.externalID = members.optional("ExternalId", SessionShapes.externalID)
             session.sourceIdentity = members.optional("SourceIdentity", SessionShapes.sourceIdentity)
             self.session = session
-            hasDevice = members.hasDevice()
+            hasMFA = members.hasMFA()
         }
     }
 
@@ -41,28 +41,28 @@ enum AssumeRole: Operation {
         }
     }
 
-    /// The role's trust policy decides, in ``run(_:_:)``, which also puts the role on record.
+    /// ``run(_:_:)`` authorizes the call against the role's trust policy, and adds the role to the audit record.
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         call.record(role: input.role)
-        try input.session.check()
+        try input.session.validate()
         guard !call.principal.isRoot else { throw APIError(.accessDenied, "Roles may not be assumed by root accounts.") }
-        guard !input.hasDevice else { throw .unknownDevice }
+        guard !input.hasMFA else { throw .invalidMFA }
         let denial = APIError.tokenDenied(call.principal.arn, "sts:AssumeRole", on: input.role)
-        // Federated users may take no role, whatever their policies say.
+        // Federated users may not assume any role, whatever their policies say.
         if case .federatedUser = call.principal.session?.source { throw denial }
-        guard let account = try TrustingRole.account(of: input.role) else { throw denial }
+        guard let account = try AssumableRole.account(of: input.role) else { throw denial }
         return try call.identities(of: account).map { identities throws(APIError) in
-            // Whom a role does not trust hears the same as if there were none, so that nobody learns which roles there are.
-            guard let identities, let role = TrustingRole(input.role, in: identities) else { throw denial }
-            let applicant = RoleApplicant(action: "sts:AssumeRole", rights: try call.services.authorizer.rights(of: call)) {
+            // A missing role gives the same error as an untrusted caller, so that role names cannot be enumerated.
+            guard let identities, let role = AssumableRole(input.role, in: identities) else { throw denial }
+            let requester = RoleRequester(action: "sts:AssumeRole", rights: try call.services.authorizer.rights(of: call)) {
                 .tokenDenied(call.principal.arn, $0, on: input.role)
             }
-            let session = try role.admit(input.session, of: applicant, call)
+            let session = try role.authorize(input.session, of: requester, call)
             let seconds = try role.duration(session, call)
             try session.checkPolicies(in: identities, call)
-            return Output(session: try session.open(role.source, for: seconds, in: identities.account, call))
+            return Output(session: try session.issue(role.source, for: seconds, in: identities.account, call))
         }
     }
 }

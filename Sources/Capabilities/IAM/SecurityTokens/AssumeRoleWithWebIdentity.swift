@@ -6,13 +6,14 @@ internal import Policies
 internal import Providers
 internal import State
 
-/// AssumeRoleWithWebIdentity: a role for somebody whom an identity provider vouches for, such as a pod of Kubernetes or a CI job (iam-api.md 10.4).
-/// They have no key, so nobody signs the call: the provider has signed the token in it.
+/// AssumeRoleWithWebIdentity: issues role credentials to a caller authenticated by an identity provider, such as a
+/// Kubernetes pod or a CI job (iam-api.md 10.4). The call is unsigned, since the caller has no access key; the
+/// provider's signature on the token authenticates it.
 enum AssumeRoleWithWebIdentity: Operation {
     static let name = "AssumeRoleWithWebIdentity"
     static let cost = CostClass.light
     static let isUnsigned = true
-    static let decidesItself = true
+    static let isSelfAuthorizing = true
 
     struct Input: InputStructure {
         let role: String
@@ -46,22 +47,23 @@ enum AssumeRoleWithWebIdentity: Operation {
         }
     }
 
-    /// The role's trust policy decides, in ``run(_:_:)``. The role goes on record only once the token has proved to be good.
+    /// ``run(_:_:)`` authorizes the call against the role's trust policy. The role is added to the audit record only
+    /// after the token is verified.
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
-        let account = try TrustingRole.account(of: input.role) ?? .nobody
-        let token = try webIdentity { () throws(WebIdentityFailure) in try WebIdentityToken(input.token, now: call.second) }
-        return try basis(of: token, in: account, call).map { identities, fetched throws(APIError) in
+        let account = try AssumableRole.account(of: input.role) ?? .nobody
+        let token = try mappingFailure { () throws(WebIdentityFailure) in try WebIdentityToken(input.token, now: call.second) }
+        return try loadAccountAndKeys(of: token, in: account, call).map { identities, fetched throws(APIError) in
             let (identity, provider) = try verify(token, in: account, identities, fetched: fetched, call)
             call.record(identity, of: provider.arn, in: account)
             call.record(role: input.role)
-            try webIdentity { () throws(WebIdentityFailure) in
+            try mappingFailure { () throws(WebIdentityFailure) in
                 try identity.checkIsAllowed(role: input.role)
                 try checkLimits(of: identity)
             }
 
-            // Whatever else the session shall have is the provider's to say.
+            // All other session attributes come from the provider's token.
             var request = input.session
             request.tags = identity.tags
             request.transitiveTagKeys = identity.transitiveTagKeys
@@ -69,18 +71,19 @@ enum AssumeRoleWithWebIdentity: Operation {
             request.webIdentity = Session.WebIdentity(provider: provider.arn, subject: identity.subject, audience: identity.audience)
             request.claims = identity.claims
             request.isRoleListed = identity.roles?.contains(input.role) ?? false
-            try request.check()
+            try request.validate()
 
-            let applicant = RoleApplicant(action: "sts:\(name)", rights: CallerRights(of: provider, in: account)) {
+            let requester = RoleRequester(action: "sts:\(name)", rights: CallerRights(of: provider, in: account)) {
                 APIError(.accessDenied, "Not authorized to perform \($0)")
             }
-            // Whom a role does not trust hears the same as if there were none, so that nobody learns which roles there are.
-            guard let identities, let role = TrustingRole(input.role, in: identities) else { throw applicant.denial(applicant.action) }
-            let session = try role.admit(request, of: applicant, call)
+            // A missing role gives the same error as an untrusted caller, so that role names cannot be enumerated.
+            guard let identities, let role = AssumableRole(input.role, in: identities) else { throw requester.denial(requester.action) }
+            let session = try role.authorize(request, of: requester, call)
             let seconds = try role.duration(session, call)
             try session.checkPolicies(in: identities, call)
-            let opened = try session.open(role.source, for: seconds, in: identities.account, call)
-            // Those who are known now have the share of their role, like every call of its sessions.
+            let opened = try session.issue(role.source, for: seconds, in: identities.account, call)
+            // The caller is now authenticated, so the call counts against the role's quota, like every call by the
+            // role's sessions.
             guard call.services.quota.admits(opened.principal, at: call.now) else { throw .throttled }
             return Output(identity: identity, session: opened)
         }
@@ -88,10 +91,11 @@ enum AssumeRoleWithWebIdentity: Operation {
 
     private typealias FetchedKeys = Result<JSONWebKeySet, ProviderFailure>
 
-    /// The account, and the issuer's fetched keys unless the account has registered ones.
+    /// Loads the account, and the issuer's fetched keys unless the account has registered keys for it.
     ///
-    /// The call waits for a fetch whether or not the account has the provider, so that the time of the answer does not tell.
-    private static func basis(
+    /// The call waits for a fetch even if the account has no such provider, so that response timing does not reveal
+    /// which providers exist.
+    private static func loadAccountAndKeys(
         of token: WebIdentityToken, in account: AccountID, _ call: Call
     ) throws(APIError) -> Reply<(AccountIdentities?, FetchedKeys?)> {
         try call.identities(of: account).flatMap { identities throws(APIError) in
@@ -104,14 +108,15 @@ enum AssumeRoleWithWebIdentity: Operation {
                 do throws(ProviderFailure) { return .success(try await providers.keys(for: token)) } catch { return .failure(error) }
             }
             return try Reply.later(fetch).flatMap { keys throws(APIError) in
-                if case .failure(let failure) = keys, let error = APIError(passing: failure) { throw error }
+                if case .failure(let failure) = keys, let error = APIError(transient: failure) { throw error }
                 // The account may have changed during the wait.
                 return try call.identities(of: account).map { ($0, keys) }
             }
         }
     }
 
-    /// Finds out whom a provider of the account vouches for. Until that is certain, the answer does not tell which providers there are.
+    /// Verifies the token against one of the account's providers. Until the signature is verified, errors do not reveal
+    /// which providers exist.
     private static func verify(
         _ token: WebIdentityToken, in account: AccountID, _ identities: AccountIdentities?, fetched: FetchedKeys?, _ call: Call
     ) throws(APIError) -> (WebIdentity, OpenIDProvider) {
@@ -135,27 +140,28 @@ enum AssumeRoleWithWebIdentity: Operation {
             switch error {
             case .unknownKey where provider.keySet == nil: throw refusal("the issuer of \(provider.arn) publishes no key of that name")
             case .unknownKey: throw refusal("\(provider.arn) has no key of that name; register its new ones with 'conclave access provider-keys'")
-            case .invalid: throw refusal("the signature is of no key of \(provider.arn), or a claim has another form")
+            case .invalid: throw refusal("the signature matches no key of \(provider.arn), or a claim is malformed")
             default: throw APIError(error)
             }
         }
     }
 
-    /// What a provider says of its users has the limits of what callers ask for themselves.
+    /// Applies the limits on caller-supplied tags and source identity to those in the provider's token.
     private static func checkLimits(of identity: WebIdentity) throws(WebIdentityFailure) {
-        let areTags = identity.tags.allSatisfy { SessionShapes.tagKey.isSatisfied(by: $0.key) && SessionShapes.tagValue.isSatisfied(by: $0.value) }
-        guard areTags, identity.tags.count <= SessionShapes.tagCountMax else { throw .malformedTags }
+        let areTagsValid = identity.tags.allSatisfy { SessionShapes.tagKey.isSatisfied(by: $0.key) && SessionShapes.tagValue.isSatisfied(by: $0.value) }
+        guard areTagsValid, identity.tags.count <= SessionShapes.tagCountMax else { throw .malformedTags }
         guard identity.sourceIdentity.map(SessionShapes.sourceIdentity.isSatisfied) ?? true else { throw .malformedSourceIdentity }
     }
 
-    private static func webIdentity<Value>(_ body: () throws(WebIdentityFailure) -> Value) throws(APIError) -> Value {
+    private static func mappingFailure<Value>(_ body: () throws(WebIdentityFailure) -> Value) throws(APIError) -> Value {
         do { return try body() } catch { throw APIError(error) }
     }
 }
 
 extension APIError {
-    /// For a failure that says nothing about the token: SDKs retry these errors. Nil for one that lasts until the operator acts.
-    fileprivate init?(passing failure: ProviderFailure) {
+    /// Maps a transient fetch failure, which says nothing about the token, to an error that SDKs retry. Returns nil for
+    /// a failure that lasts until the operator acts.
+    fileprivate init?(transient failure: ProviderFailure) {
         switch failure.kind {
         case .notAllowed: return nil
         case .busy, .unavailable: self.init(.serviceUnavailable, "The key of the token cannot be fetched at the moment. Try again.")
@@ -174,7 +180,7 @@ extension APIError {
 }
 
 extension CallerRights {
-    /// Somebody whom a provider vouches for, and who has nothing but that.
+    /// The rights of a web identity, which has no policies or tags of its own.
     fileprivate convenience init(of provider: OpenIDProvider, in account: AccountID) {
         self.init(
             caller: .webIdentity(provider: provider.arn), policies: .none, tags: [:], arn: provider.arn,

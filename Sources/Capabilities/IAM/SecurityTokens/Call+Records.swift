@@ -3,9 +3,9 @@ internal import Access
 internal import AuditRecords
 internal import State
 
-/// What operations that hand out credentials put on record.
+/// Audit fields for operations that issue credentials.
 extension Call {
-    /// A provider vouches for the caller, who is no stranger from here on.
+    /// Records the verified web identity as the caller. From here on the request counts as authenticated.
     func record(_ identity: WebIdentity, of provider: String, in account: AccountID) {
         state.audit?.add { fields in
             fields.add(.callerType, "WebIdentityUser")
@@ -16,10 +16,10 @@ extension Call {
         }
     }
 
-    /// The role's account sees who asks for it.
+    /// Records the role and its account, so that the account can see who tried to assume it.
     func record(role arn: String) {
         state.audit?.add { fields in
-            guard let account = try? TrustingRole.account(of: arn) else { return }
+            guard let account = try? AssumableRole.account(of: arn) else { return }
             fields.add(.account, account.description)
             fields.add(.resource, arn)
         }

@@ -4,28 +4,29 @@ internal import Identities
 internal import Policies
 internal import State
 
-/// What operations ask that hand out sessions. They decide themselves who may have them.
+/// Helpers for operations that issue sessions. These operations do their own authorization.
 extension Call {
-    /// An account, the caller's or another one, as it is after everything that was acknowledged before this call; nil if there is none.
+    /// Returns the identities of any account, including every write acknowledged before this call, or nil if the
+    /// account does not exist.
     func identities(of id: AccountID) throws(APIError) -> Reply<AccountIdentities?> {
         let directory = services.identities
         return try current().flatMap { call throws(APIError) in
             if let account = try directory.current(id), directory.isCurrent(account) { return .now(account.identities) }
-            // What was applied waits for the next commit of the state.
-            return try awsErrors { () throws(StateFailure) in try call.state.read(nil) { _ in () } }.map { _ throws(APIError) in
+            // Some applied changes are not committed yet, so wait for the next commit of the state.
+            return try withAPIErrors { () throws(StateFailure) in try call.state.read(nil) { _ in () } }.map { _ throws(APIError) in
                 try directory.current(id)?.identities
             }
         }
     }
 
-    /// Whether the caller may do something, by its own policies and by that of what it does it to. Call it behind ``identities(of:)``.
+    /// Whether the caller's own policies allow `action` on `arn`. Call this only after ``identities(of:)``.
     ///
-    /// - Throws: UnrecognizedClientException for a caller who is gone.
+    /// - Throws: UnrecognizedClientException if the caller no longer exists.
     func isAllowed(_ action: String, on arn: String, _ condition: @escaping (ConditionKey) -> ContextValue?) throws(APIError) -> Bool {
         isAllowed(action, on: arn, as: try services.authorizer.rights(of: self), condition)
     }
 
-    /// - Parameter trust: The policy of a role, which says whom the role lets in.
+    /// - Parameter trust: A role's trust policy, which says who may assume the role.
     func isAllowed(
         _ action: String, on arn: String, trust: Policy? = nil, as rights: CallerRights, _ condition: @escaping (ConditionKey) -> ContextValue?
     ) -> Bool {

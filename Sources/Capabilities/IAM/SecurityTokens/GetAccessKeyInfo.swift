@@ -2,7 +2,8 @@ internal import API
 internal import Identities
 internal import State
 
-/// GetAccessKeyInfo: the account of an access key, which most ids tell by themselves, also those of keys that are gone.
+/// GetAccessKeyInfo: returns the account of an access key. Most key IDs encode the account, so this also works for
+/// deleted keys.
 enum GetAccessKeyInfo: Operation {
     static let name = "GetAccessKeyInfo"
     static let cost = CostClass.light
@@ -23,7 +24,7 @@ enum GetAccessKeyInfo: Operation {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         if let account = AccessKeyID.account(of: input.id) { return .now(Output(account: account)) }
-        // A root's key may have an id that its operator brought along.
+        // A root key may have an operator-supplied ID, which does not encode the account.
         let stored: String?
         do { stored = try call.services.state.store.accessKey(input.id)?.account.description } catch { throw .internalFailure }
         guard let stored else { throw APIError(.validation, "The access key \(input.id) belongs to no account.") }

@@ -2,11 +2,11 @@ internal import API
 internal import Access
 internal import AuditRecords
 
-/// GetCallerIdentity: tells whose access key signed the call. Terraform and `aws configure` ask it first.
+/// GetCallerIdentity: returns the identity that signed the call. Terraform and `aws configure` call it first.
 enum GetCallerIdentity: Operation {
     static let name = "GetCallerIdentity"
     static let cost = CostClass.light
-    static let mayBePresigned = true
+    static let canBePresigned = true
 
     struct Input: InputStructure {
         init(reading members: inout Members) {}
@@ -23,7 +23,7 @@ enum GetCallerIdentity: Operation {
     }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
-    static func needsNoRight(_ record: AuditFields) -> Bool { true }
+    static func isUnprivileged(_ record: AuditFields) -> Bool { true }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> { .now(Output(caller: call.principal)) }
 }

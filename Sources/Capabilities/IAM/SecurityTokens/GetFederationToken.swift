@@ -3,18 +3,19 @@ internal import Access
 internal import Identities
 internal import State
 
-/// GetFederationToken: credentials for somebody whom the caller vouches for, with a part of the caller's rights (iam-api.md 10.3).
+/// GetFederationToken: issues credentials for a federated user, with a subset of the caller's permissions (iam-api.md
+/// 10.3).
 package enum GetFederationToken: Operation {
     package static let name = "GetFederationToken"
     package static let cost = CostClass.light
-    package static let decidesItself = true
+    package static let isSelfAuthorizing = true
 
     package struct Input: InputStructure {
         let session: SessionRequest
 
         package init(reading members: inout Members) {
             session = SessionRequest(
-                name: members.required("Name", SessionShapes.federatedName), seconds: members.optional("DurationSeconds", LongTermCaller.seconds),
+                name: members.required("Name", SessionShapes.federatedName), seconds: members.optional("DurationSeconds", LongTermCaller.durationShape),
                 reading: &members)
         }
     }
@@ -32,11 +33,12 @@ package enum GetFederationToken: Operation {
         }
     }
 
-    /// ``run(_:_:)`` asks for the right to the federated user, after the checks that AWS makes first.
+    /// ``run(_:_:)`` authorizes the call against the federated user's ARN, after the validation that AWS performs
+    /// first.
     package static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     package static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
-        try input.session.check()
+        try input.session.validate()
         let caller = try LongTermCaller(call)
         let arn = "arn:\(call.services.scope.partition):sts::\(call.principal.account):federated-user/\(input.session.name)"
         return try call.identities(of: call.account).map { identities throws(APIError) in
@@ -45,7 +47,7 @@ package enum GetFederationToken: Operation {
             }
             guard let identities else { throw .unrecognizedClient }
             try input.session.checkPolicies(in: identities, call)
-            let session = try input.session.open(
+            let session = try input.session.issue(
                 .federatedUser(of: caller.user), for: caller.duration(input.session.seconds), in: identities.account, call)
             return Output(session: session)
         }

@@ -2,19 +2,20 @@ package import API
 internal import Access
 package import AuditRecords
 
-/// GetSessionToken: credentials for a while, with the caller's own rights (iam-api.md 10.3). It needs no permission.
+/// GetSessionToken: issues temporary credentials with the caller's own permissions (iam-api.md 10.3). It needs no
+/// permission.
 package enum GetSessionToken: Operation {
     package static let name = "GetSessionToken"
     package static let cost = CostClass.light
-    package static let decidesItself = true
+    package static let isSelfAuthorizing = true
 
     package struct Input: InputStructure {
         let seconds: Int?
-        let hasDevice: Bool
+        let hasMFA: Bool
 
         package init(reading members: inout Members) {
-            seconds = members.optional("DurationSeconds", LongTermCaller.seconds)
-            hasDevice = members.hasDevice()
+            seconds = members.optional("DurationSeconds", LongTermCaller.durationShape)
+            hasMFA = members.hasMFA()
         }
     }
 
@@ -25,13 +26,13 @@ package enum GetSessionToken: Operation {
     }
 
     package static func resource(of input: Input, _ call: Call) -> Resource { .any }
-    package static func needsNoRight(_ record: AuditFields) -> Bool { true }
+    package static func isUnprivileged(_ record: AuditFields) -> Bool { true }
 
     package static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         let caller = try LongTermCaller(call)
-        guard !input.hasDevice else { throw .unknownDevice }
+        guard !input.hasMFA else { throw .invalidMFA }
         return try call.current().map { call throws(APIError) in
-            // Whoever is gone gets nothing.
+            // Throws if the caller no longer exists.
             _ = try call.services.authorizer.rights(of: call)
             let now = call.second
             let session = Session(
@@ -41,14 +42,15 @@ package enum GetSessionToken: Operation {
     }
 }
 
-/// A caller whose credentials do not end by themselves; only such can have others that do (iam-api.md 10.3).
+/// A caller with long-term credentials: a root or a user. Only such callers may request session or federation tokens
+/// (iam-api.md 10.3).
 struct LongTermCaller {
-    static let seconds = SessionShapes.seconds(900...129_600)
+    static let durationShape = SessionShapes.seconds(900...129_600)
     private static let secondsDefault = 43_200
-    /// Longest session of a root, in seconds.
+    /// Maximum duration of a root session, in seconds.
     private static let rootSecondsMax = 3_600
 
-    /// Nil for the root.
+    /// Nil if the caller is the account root.
     let user: Principal.User?
 
     init(_ call: Call) throws(APIError) {

@@ -9,7 +9,7 @@ extension Service {
         operations: [
             GetCallerIdentity.self, AssumeRole.self, AssumeRoleWithWebIdentity.self, GetSessionToken.self, GetFederationToken.self,
             GetAccessKeyInfo.self, GetConsoleSession.self,
-        ], writes: .behindBarrier,
+        ], writes: .afterBarrier,
         recorded: RecordedParameters(
             "AccessKeyId DurationSeconds Key Name Policy PolicyArns RoleArn RoleSessionName SourceIdentity Tags TransitiveTagKeys Value arn",
             policies: ["Policy"]),
@@ -17,15 +17,16 @@ extension Service {
 }
 
 extension Principal {
-    /// Whether the caller has credentials of GetSessionToken or GetFederationToken. AWS takes the former in IAM only with a second factor, which
-    /// nobody has here, and the latter never: what they make there would outlast them.
-    var isShutOutOfIAM: Bool {
-        guard let session, !session.isOfConsole else { return false }
+    /// Whether the caller's credentials come from GetSessionToken or GetFederationToken. AWS lets the former call IAM
+    /// only with MFA, which is not supported here, and the latter never, because what they create in IAM would outlive
+    /// the session.
+    var isBarredFromIAM: Bool {
+        guard let session, !session.isConsoleSession else { return false }
         return if case .role = session.source { false } else { true }
     }
 }
 
 extension APIError {
-    /// Without the full stop that callers with an unknown key see (iam-api.md 3.3).
-    static let shutOutOfIAM = APIError(.unrecognizedClient, "The security token included in the request is invalid")
+    /// As in AWS, the message lacks the final period of the one for an unknown key (iam-api.md 3.3).
+    static let barredFromIAM = APIError(.unrecognizedClient, "The security token included in the request is invalid")
 }

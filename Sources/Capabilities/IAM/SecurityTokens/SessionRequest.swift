@@ -6,10 +6,10 @@ package import JSON
 internal import Policies
 internal import State
 
-/// What a session shall be like: the part of their inputs that AssumeRole and GetFederationToken share.
+/// The requested attributes of a session: the input that AssumeRole and GetFederationToken share.
 struct SessionRequest: Sendable {
     var name: String
-    /// Nil: as long as the operation gives by itself.
+    /// The requested duration; nil for the operation's default.
     var seconds: Int?
     var policy: String?
     var managedPolicies: [String]
@@ -17,11 +17,12 @@ struct SessionRequest: Sendable {
     var transitiveTagKeys: [String] = []
     var sourceIdentity: String?
     var externalID: String?
-    /// Who asks for it, if an identity provider vouches for them.
+    /// The requester, if an identity provider authenticated it.
     var webIdentity: Session.WebIdentity?
-    /// What the provider's token says. Only the trust policy can ask for all of it: the session keeps subject and audience.
+    /// The claims of the provider's token. Only the trust policy sees all of them; the session keeps just the subject
+    /// and audience.
     var claims: Claims?
-    /// Whether the token names the role; nil without a token.
+    /// Whether the token lists the role; nil without a token.
     var isRoleListed: Bool?
 
     init(name: String, seconds: Int?, reading members: inout Members) {
@@ -32,11 +33,11 @@ struct SessionRequest: Sendable {
         tags = (members.optional("Tags", SessionShapes.tags) ?? []).map(\.tag)
     }
 
-    /// Most ARNs of policies in one request.
+    /// Maximum number of policy ARNs in one request.
     private static let managedPoliciesMax = 10
 
-    /// What is wrong without regard to the caller and its rights.
-    func check() throws(APIError) {
+    /// Runs the checks that do not depend on the caller or its permissions.
+    func validate() throws(APIError) {
         guard managedPolicies.count <= Self.managedPoliciesMax else {
             throw APIError(
                 .validation,
@@ -55,7 +56,7 @@ struct SessionRequest: Sendable {
         }
     }
 
-    /// What policies may ask about the request (iam.md section 5).
+    /// Returns the value of a policy condition key for this request (iam.md section 5).
     func condition(_ key: ConditionKey) -> ContextValue? {
         switch key {
         case .requestTag(let name): tags.first { $0.key.lowercased() == name }.map { .text($0.value) }
@@ -79,9 +80,9 @@ struct SessionRequest: Sendable {
         }
     }
 
-    /// Refuses policies that the session could not be held to.
+    /// Rejects session policies that are malformed, missing or cannot be enforced.
     ///
-    /// - Parameter identities: Of the account that the session belongs to.
+    /// - Parameter identities: The identities of the account that the session belongs to.
     func checkPolicies(in identities: AccountIdentities, _ call: Call) throws(APIError) {
         if let policy {
             do throws(PolicyError) { _ = try Policy(policy, for: .session) } catch {
@@ -92,12 +93,12 @@ struct SessionRequest: Sendable {
             throw APIError(.identity(.malformedPolicyDocument), "Policy \(arn) does not exist or is not attachable.")
         }
         for name in managedPolicies.compactMap(identities.recentAWSPolicy(ofARN:)) {
-            if let reason = call.obstacle(toRecentAWSPolicy: name) { throw APIError(.identity(.malformedPolicyDocument), reason) }
+            if let reason = call.unavailableReason(forRecentAWSPolicy: name) { throw APIError(.identity(.malformedPolicyDocument), reason) }
         }
     }
 
-    /// The credentials, when nothing speaks against them any more.
-    func open(_ source: Session.Source, for seconds: Int, in account: String, _ call: Call) throws(APIError) -> NewSession {
+    /// Issues the credentials. Call this only after all checks have passed.
+    func issue(_ source: Session.Source, for seconds: Int, in account: String, _ call: Call) throws(APIError) -> NewSession {
         let now = call.second
         var session = Session(source, name: name, issuedAt: now, expiresAt: now + Int64(seconds))
         session.policy = policy
@@ -111,7 +112,7 @@ struct SessionRequest: Sendable {
     }
 }
 
-/// A session with its credentials, as it is handed out.
+/// A newly issued session with its credentials.
 package struct NewSession: Sendable {
     package let principal: Principal
     private let credentials: TemporaryCredentials
@@ -120,11 +121,12 @@ package struct NewSession: Sendable {
     package init(_ session: Session, in account: String, _ call: Call) throws(APIError) {
         let id = AccessKeyID.make(prefix: .temporary, account: account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
         var session = session
-        session.key = try call.keyOfNewSessions
+        session.key = try call.originKeyForNewSessions
         session.runnerClaim = session.runnerClaim ?? call.principal.session?.runnerClaim
         if let parent = call.principal.session, let signIn = parent.signIn {
             session.signIn = signIn
-            // A chain gains no time after its first link, or it would never meet the trust policy of the sign-in again.
+            // Role chaining cannot extend the expiry after the first hop. Otherwise the sign-in's trust policy would
+            // never be evaluated again.
             session.expiresAt = min(session.expiresAt, parent.isChained ? parent.expiresAt : signIn.endsAt)
         }
         guard let tokens = try? call.services.sessionKeys.tokens() else { throw .internalFailure }
@@ -152,7 +154,7 @@ package struct NewSession: Sendable {
         json.member("SessionToken", credentials.sessionToken)
     }
 
-    /// How much of the room in a token is taken, in percent.
+    /// Writes `PackedPolicySize`: the token's size as a percentage of the maximum.
     func writeSize(to xml: inout XMLWriter) {
         xml.element(
             "PackedPolicySize", (100 * credentials.sessionToken.utf8.count + SessionTokens.characterCountMax - 1) / SessionTokens.characterCountMax)
@@ -160,10 +162,11 @@ package struct NewSession: Sendable {
 }
 
 extension Call {
-    /// What a session names that the caller opens. Nobody gets a longer life for a lost key by going from session to session.
-    fileprivate var keyOfNewSessions: Session.LongTermKey? {
+    /// The long-term key that the caller's new sessions are tied to, so that chaining sessions cannot extend the life
+    /// of a leaked key.
+    fileprivate var originKeyForNewSessions: Session.LongTermKey? {
         get throws(APIError) {
-            // Nodes older than release 0.5 could not read it.
+            // Nodes older than release 0.5 cannot decode this field.
             do { return try services.state.store.level() >= .v0_5 ? principal.longTermKey : nil } catch { throw .internalFailure }
         }
     }

@@ -1,7 +1,8 @@
 internal import API
 internal import Access
 
-/// The shapes of the model of AWS Security Token Service (botocore `2011-06-15`). Its refusals show what was sent (iam-api.md 3.4).
+/// Input constraints from the AWS Security Token Service model (botocore `2011-06-15`). Its validation errors quote the
+/// submitted value (iam-api.md 3.4).
 enum SessionShapes {
     static let roleARN = StringShape(20...2048)
     static let roleSessionName = StringShape(2...64, pattern: .sessionName)
@@ -26,16 +27,16 @@ enum SessionShapes {
     static func seconds(_ range: ClosedRange<Int>) -> QueryInteger { QueryInteger(range: range, isSensitive: false) }
 }
 
-extension Pattern {
+extension ShapePattern {
     private static let nameCharacters = CharacterSet128.alphanumerics + "_+=,.@-"
 
-    fileprivate static let sessionName = Pattern(#"[\w+=,.@-]*"#, of: CharacterSet128(nameCharacters), allowsEmpty: true)
-    fileprivate static let externalID = Pattern(#"[\w+=,.@:\/-]*"#, of: CharacterSet128(nameCharacters + ":/"), allowsEmpty: true)
-    fileprivate static let accessKeyID = Pattern(#"[\w]*"#, of: CharacterSet128(CharacterSet128.alphanumerics + "_"), allowsEmpty: true)
-    fileprivate static let tagKey = Pattern(#"[\p{L}\p{Z}\p{N}_.:/=+\-@]+"#) { !$0.isEmpty && isTagText($0) }
-    fileprivate static let tagValue = Pattern(#"[\p{L}\p{Z}\p{N}_.:/=+\-@]*"#, isTagText)
+    fileprivate static let sessionName = ShapePattern(#"[\w+=,.@-]*"#, of: CharacterSet128(nameCharacters), allowsEmpty: true)
+    fileprivate static let externalID = ShapePattern(#"[\w+=,.@:\/-]*"#, of: CharacterSet128(nameCharacters + ":/"), allowsEmpty: true)
+    fileprivate static let accessKeyID = ShapePattern(#"[\w]*"#, of: CharacterSet128(CharacterSet128.alphanumerics + "_"), allowsEmpty: true)
+    fileprivate static let tagKey = ShapePattern(#"[\p{L}\p{Z}\p{N}_.:/=+\-@]+"#) { !$0.isEmpty && isTagText($0) }
+    fileprivate static let tagValue = ShapePattern(#"[\p{L}\p{Z}\p{N}_.:/=+\-@]*"#, isTagText)
 
-    /// Letters, numbers and blanks of all languages, and a few signs.
+    /// Accepts Unicode letters, numbers and separators, and a few punctuation characters.
     @Sendable private static func isTagText(_ text: UnsafeRawBufferPointer) -> Bool {
         String(decoding: text, as: UTF8.self).unicodeScalars.allSatisfy { scalar in
             switch scalar.properties.generalCategory {

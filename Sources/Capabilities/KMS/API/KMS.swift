@@ -4,8 +4,8 @@ internal import State
 
 /// The operations of AWS Key Management Service, for symmetric keys (kms-api.md).
 package enum KMS {
-    /// What follows an error of KMS in the text of another service.
-    package static func origin(ofError code: String, in request: RequestID) -> String {
+    /// The suffix that AWS appends to a KMS error when another service quotes it.
+    package static func messageSuffix(forError code: String, in request: RequestID) -> String {
         "(Service: AWSKMS; Status Code: 400; Error Code: \(code); Request ID: \(request); Proxy: null)"
     }
 }
@@ -24,7 +24,7 @@ extension Service {
             KMS.GetKeyPolicy.self, KMS.PutKeyPolicy.self, KMS.ListKeyPolicies.self,
             KMS.CreateGrant.self, KMS.RevokeGrant.self, KMS.RetireGrant.self, KMS.ListGrants.self, KMS.ListRetirableGrants.self,
             KMS.TagResource.self, KMS.UntagResource.self, KMS.ListResourceTags.self,
-        ], writes: .inTurn,
+        ], writes: .serialized,
         recorded: RecordedParameters(
             """
             AliasName BypassPolicyLockoutSafetyCheck Constraints Description DestinationEncryptionContext DestinationKeyId DryRun EncryptionAlgorithm
@@ -32,14 +32,14 @@ extension Service {
             Operations PendingWindowInDays Policy PolicyName RetiringPrincipal RotationPeriodInDays SourceArn SourceEncryptionContext SourceKeyId
             TagKey TagKeys Tags TagValue TargetKeyId
             """, policies: ["Policy"],
-            // As in AWS, an encryption context is no secret.
+            // As in AWS, encryption contexts are not secret, so they are audited.
             maps: [
                 "DestinationEncryptionContext", "EncryptionContext", "EncryptionContextEquals", "EncryptionContextSubset", "SourceEncryptionContext",
             ]),
-        secretMembers: ["Plaintext", "CiphertextBlob"], components: [KeyDirectory.self], quotesWholeValues: true)
+        secretMembers: ["Plaintext", "CiphertextBlob"], components: [KMSKeyCache.self], quotesWholeValues: true)
 }
 
-/// The errors that only KMS has.
+/// Error codes specific to KMS.
 package enum KMSCode: String, Sendable {
     case alreadyExists = "AlreadyExistsException"
     case disabled = "DisabledException"
@@ -74,5 +74,5 @@ extension APIError {
         }
     }
 
-    static func unsupportedByKMS(_ what: String) -> APIError { APIError(.kms(.unsupported), "This server does not offer \(what).") }
+    static func unsupportedByKMS(_ feature: String) -> APIError { APIError(.kms(.unsupported), "This server does not offer \(feature).") }
 }

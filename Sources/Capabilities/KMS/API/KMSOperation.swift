@@ -4,16 +4,19 @@ internal import AuditRecords
 internal import Policies
 internal import State
 
-/// An operation of KMS. It names its subject, and is performed only after the ``Authorizer`` has admitted the caller to that.
+/// A KMS operation. It names its subject, and runs only after the ``Authorizer`` has authorized the caller for that
+/// subject.
 protocol KMSOperation: Operation where Output == PlainOutput {
     associatedtype Subject: KMSSubject
 
-    /// What the call acts on. Called behind the read barrier, because aliases and ciphertexts lead to keys only by the state.
+    /// Returns what the call acts on. Called after the read barrier, because resolving an alias or a ciphertext to a
+    /// key needs the state.
     ///
-    /// - Throws: The errors that AWS reports before it looks at the caller's rights.
+    /// - Throws: The errors that AWS reports before it checks the caller's permissions.
     static func subject(of input: Input, _ call: Call) throws(APIError) -> Subject
 
-    /// Called again if an account that the call went by has changed before the call's own change is applied.
+    /// Runs the operation. Called again if an account that the call depends on changes before the call's own change is
+    /// applied.
     static func perform(_ input: Input, on found: Subject.Found, _ call: Call) throws(APIError) -> Reply<PlainOutput>
 }
 
@@ -31,7 +34,7 @@ extension KMSOperation {
     }
 }
 
-/// An operation of KMS that changes nothing.
+/// A read-only KMS operation.
 protocol KMSQuery: KMSOperation {
     associatedtype Subject
 
@@ -48,47 +51,49 @@ extension KMSQuery {
     }
 }
 
-/// Something that a call of KMS names: a key, an alias, a grant, or `*`. `Access/KMSSubjects.swift` has them.
+/// The target of a KMS call: a key, an alias, a grant, or `*`. The implementations are in `Access/KMSSubjects.swift`.
 protocol KMSSubject {
-    /// What an operation gets to work with.
+    /// The result of the lookup, which is passed to the operation.
     associatedtype Found: Sendable
 
-    /// Looks the subject up, for a caller who may do `action` to it.
-    func admit(_ action: Action, _ call: Call, _ rights: CallerRights) throws(APIError) -> Found
+    /// Looks up the subject and checks that the caller may perform `action` on it.
+    func resolveAndAuthorize(_ action: Action, _ call: Call, _ rights: CallerRights) throws(APIError) -> Found
 }
 
 extension Call {
-    /// For a further thing that a call of KMS touches: it is decided as the call's own subject is.
+    /// Authorizes an additional resource that a KMS call touches, in the same way as the call's own subject.
     ///
-    /// - Parameter action: Nil for that of the call.
+    /// - Parameter action: Nil uses the call's own action.
     func authorize<Subject: KMSSubject>(_ action: Action? = nil, on subject: Subject) throws(APIError) -> Subject.Found {
-        try subject.admit(action ?? Action(endpoint.action), self, try services.authorizer.rights(of: self))
+        try subject.resolveAndAuthorize(action ?? Action(endpoint.action), self, try services.authorizer.rights(of: self))
     }
 }
 
 /// The subject of a call, as the ``Authorizer`` sees it.
 private final class SubjectResource<Subject: KMSSubject>: CapabilityResource {
     private let subject: @Sendable (Call) throws(APIError) -> Subject
-    /// Nil until the caller is admitted.
+    /// Nil until the caller is authorized.
     let found: Subject.Found?
 
     init(found: Subject.Found? = nil, _ subject: @escaping @Sendable (Call) throws(APIError) -> Subject) {
         (self.subject, self.found) = (subject, found)
     }
 
-    /// The root of an account has only those rights to a key that the key's policy gives it.
-    func limitsRoot(_ call: Call) -> Bool { true }
+    /// An account root has only the permissions on a key that the key policy gives it.
+    func canRestrictRoot(_ call: Call) -> Bool { true }
 
-    func authorize(_ claim: Claim, _ rights: CallerRights, _ call: Call) throws(APIError) -> Reply<Call> {
-        // An operation of KMS asks for further rights with ``Call/authorize(_:on:)``; none may pass unchecked by `alsoNeeds`.
-        guard claim.others.isEmpty else { throw .internalFailure }
-        let found = try subject(call).admit(claim.action, call, rights)
+    func authorize(_ claim: AccessRequirement, _ rights: CallerRights, _ call: Call) throws(APIError) -> Reply<Call> {
+        // KMS operations check additional permissions with ``Call/authorize(_:on:)``. Any listed in `alsoNeeds` would
+        // go unchecked, so fail.
+        guard claim.additionalPermissions.isEmpty else { throw .internalFailure }
+        let found = try subject(call).resolveAndAuthorize(claim.action, call, rights)
         var call = call
         call.resource = .other(SubjectResource(found: found, subject))
         return .now(call)
     }
 
-    /// Policies are asked about what the subject leads to, such as a ``KeyResource``, and never about the subject itself.
+    /// Never called: policies are evaluated against what the subject resolves to, such as a ``KeyResource``, not
+    /// against the subject itself.
     func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError) -> ResourceDescription {
         throw .internalFailure
     }
@@ -96,6 +101,6 @@ private final class SubjectResource<Subject: KMSSubject>: CapabilityResource {
     func isLockoutExemption(_ action: Action, of principal: Principal, _ name: ResourceName) -> Bool { false }
     func isOutdated(by error: APIError) -> Bool { false }
 
-    /// A subject puts its key on record when it looks the key up.
+    /// Records nothing: a subject adds its key to the audit record when it looks the key up.
     func record(in fields: inout AuditFields, scope: ARNScope, lookingInto store: StateStore?) {}
 }

@@ -3,16 +3,16 @@ internal import Crypto
 internal import JSON
 internal import State
 
-/// Limits of the members, by botocore's `kms/2014-11-01`.
+/// Input constraints from botocore's `kms/2014-11-01` model.
 enum KMSShapes {
     static let keyID = StringShape(1...2048)
     static let description = StringShape(0...8192)
     static let policy = StringShape(1...131_072)
     static let policyName = StringShape(1...128)
-    /// Of an alias or a grant.
-    static let name = StringShape(1...256, pattern: Pattern("^[a-zA-Z0-9:/_-]+$", of: CharacterSet128(CharacterSet128.alphanumerics + ":/_-")))
+    /// The name of an alias or a grant.
+    static let name = StringShape(1...256, pattern: ShapePattern("^[a-zA-Z0-9:/_-]+$", of: CharacterSet128(CharacterSet128.alphanumerics + ":/_-")))
     static let principal = StringShape(
-        1...256, pattern: Pattern(#"^[\w+=,.@:/-]+$"#, of: CharacterSet128(CharacterSet128.alphanumerics + "_+=,.@:/-")))
+        1...256, pattern: ShapePattern(#"^[\w+=,.@:/-]+$"#, of: CharacterSet128(CharacterSet128.alphanumerics + "_+=,.@:/-")))
     static let grantID = StringShape(1...128)
     static let grantToken = StringShape(1...8192, isSensitive: true)
     static let plaintext = SecretBlobShape(length: 1...4096)
@@ -27,7 +27,7 @@ enum KMSShapes {
         RSA_2048 RSA_3072 RSA_4096 ECC_NIST_P256 ECC_NIST_P384 ECC_NIST_P521 ECC_SECG_P256K1 SYMMETRIC_DEFAULT HMAC_224 HMAC_256 HMAC_384 HMAC_512
         SM2 ML_DSA_44 ML_DSA_65 ML_DSA_87 ECC_NIST_EDWARDS25519 ML_KEM_512 ML_KEM_768 ML_KEM_1024
         """)
-    /// Those that a symmetric key can have.
+    /// The grant operations that are valid for a symmetric key.
     static let grantOperation = oneOf(
         """
         Decrypt Encrypt GenerateDataKey GenerateDataKeyWithoutPlaintext ReEncryptFrom ReEncryptTo CreateGrant RetireGrant DescribeKey
@@ -37,7 +37,8 @@ enum KMSShapes {
     static func oneOf(_ words: String) -> StringShape { StringShape(oneOf: words.split(whereSeparator: \.isWhitespace).map { String($0) }) }
 }
 
-/// A map of texts that keeps every byte: a dictionary would take two spellings of one letter for the same name.
+/// A string map whose keys are compared byte by byte. `String` keys would treat different Unicode encodings of one
+/// character as equal.
 struct EncryptionContextShape: Shape {
     var placeholder: EncryptionContext { EncryptionContext() }
 
@@ -48,7 +49,7 @@ struct EncryptionContextShape: Shape {
         }
         var values: [TagKey: String] = [:]
         for member in members {
-            // It happens to have the name of a secret member.
+            // The parser marks a value as secret if its key happens to match the name of a secret member.
             if case .secret(let bytes) = member.value {
                 values[TagKey(member.name)] = bytes.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
             } else {
@@ -60,7 +61,7 @@ struct EncryptionContextShape: Shape {
 }
 
 extension EncryptionContext {
-    /// Of names and values together (kms-api.md 6.4).
+    /// Maximum total size of the names and values (kms-api.md 6.4).
     private static let byteCountMax = 8_150
 
     func check() throws(APIError) {
@@ -69,14 +70,14 @@ extension EncryptionContext {
     }
 }
 
-/// An input with nothing but a key.
+/// An input that contains only `KeyId`.
 struct KeyInput: InputStructure {
     let keyID: String
 
     init(reading members: inout Members) { keyID = members.required("KeyId", KMSShapes.keyID) }
 }
 
-/// An input for a list about a key.
+/// The input of an operation that lists items belonging to one key.
 struct KeyListInput: InputStructure {
     let keyID: String
     let paging: KMSPaging
@@ -94,8 +95,9 @@ struct KMSPaging: InputStructure {
         marker = members.optional("Marker", StringShape(1...1024))
     }
 
-    /// What must be read of a long list for ``page(_:_:of:usually:_:place:write:)``: the items behind a place, and one more than the page holds.
-    func window(of subject: String, usually count: Int, _ call: Call) throws(APIError) -> (after: String, limit: Int) {
+    /// The range to read from a long list to build one page: the items after the cursor, up to one more than the page
+    /// holds.
+    func window(of subject: String, defaultLimit count: Int, _ call: Call) throws(APIError) -> (after: String, limit: Int) {
         (String(decoding: try cursor(of: subject, call) ?? [], as: UTF8.self), (limit.map { Int($0) } ?? count) + 1)
     }
 
@@ -107,18 +109,19 @@ struct KMSPaging: InputStructure {
         return last
     }
 
-    /// - Parameters:
-    ///   - subject: What the list is about. A marker is good for no other.
-    ///   - place: Where an item stands. The items are in that order.
+    /// Builds one page of a list response.
+    ///
+    /// - Parameter subject: What the list is about. A marker is valid only for the same subject.
+    /// - Parameter sortKey: An item's sort key. `items` must already be in that order.
     func page<Item: Sendable>(
-        _ name: StaticString, _ items: [Item], of subject: String, usually count: Int, _ call: Call, place: (Item) -> String,
+        _ name: StaticString, _ items: [Item], of subject: String, defaultLimit count: Int, _ call: Call, sortKey: (Item) -> String,
         write: @escaping @Sendable (inout JSONWriter, Item) -> Void
     ) throws(APIError) -> PlainOutput {
         let (scope, tokens) = (call.pageScope([subject]), call.services.pageTokens)
         var rest = items[...]
-        if let last = try cursor(of: subject, call) { rest = rest.drop { !last.lexicographicallyPrecedes(place($0).utf8) } }
+        if let last = try cursor(of: subject, call) { rest = rest.drop { !last.lexicographicallyPrecedes(sortKey($0).utf8) } }
         let page = Array(rest.prefix(limit.map { Int($0) } ?? count))
-        let next = page.count < rest.count ? page.last.map { tokens.token(cursor: Array(place($0).utf8), scope, now: call.now) } : nil
+        let next = page.count < rest.count ? page.last.map { tokens.token(cursor: Array(sortKey($0).utf8), scope, now: call.now) } : nil
         return PlainOutput { json in
             json.array(name, page) { json, item in json.object { write(&$0, item) } }
             json.member("NextMarker", ifAny: next)
@@ -126,6 +129,6 @@ struct KMSPaging: InputStructure {
         }
     }
 
-    /// The place of an item that has nothing but a number.
-    static func place(_ number: Int) -> String { String(1_000_000 + number) }
+    /// A sort key that orders numbers correctly as strings.
+    static func sortKey(_ number: Int) -> String { String(1_000_000 + number) }
 }

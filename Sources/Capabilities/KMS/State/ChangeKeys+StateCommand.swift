@@ -20,10 +20,10 @@ extension ChangeKeys: StateCommand {
 
     package var level: FeatureLevel { .v0_6 }
 
-    /// Keys are looked up without waiting for a commit.
+    /// Committed before the response, because key lookups do not wait for a commit.
     package func effects(in schema: Schema) -> CommandEffects { CommandEffects(resource: nil, others: [], rights: .ofAccount, commit: .beforeAnswer) }
 
-    package var claimsPresent: Bool { true }
+    package var requiresConfirmedTime: Bool { true }
 
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] {
         changes.compactMap { change in
@@ -34,8 +34,8 @@ extension ChangeKeys: StateCommand {
         }
     }
 
-    package func protection(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
-    package func noteActs(of outcome: Outcome, in transition: inout Transition) {}
-    package func record(_ outcome: Outcome, in fields: inout AuditFields) {}
+    package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
+    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }

@@ -4,12 +4,13 @@ package import State
 
 /// Changes the KMS keys of the mutation's account.
 ///
-/// As with ``ChangeIdentities``, the proposer has decided by the rules, and the rows are written only if nobody has changed the account meanwhile.
-/// The account gets another revision, so whoever has decided by one of its keys decides again.
+/// As with ``ChangeIdentities``, the proposer has already validated the changes, and the rows are written only if the
+/// account has not changed since. The account's revision then advances, so decisions that depended on one of its keys
+/// are made again.
 package struct ChangeKeys: Equatable, Sendable {
     package var basis: AccessBasis
     package var changes: [KeyChange]
-    /// What the proposer tells its own node. It is not in the log.
+    /// A hint for the proposing node only. It is not written to the log.
     package var revocation: Revocation?
 
     package init(basis: AccessBasis, changes: [KeyChange], revocation: Revocation? = nil) {
@@ -29,26 +30,26 @@ package enum KeyChange: Equatable, Sendable {
 }
 
 extension KeyRecord {
-    /// Whether a change of this key can take access away.
+    /// The kind of access that a change to this key can revoke; nil if none.
     package func revocation(by change: KeyChange) -> Revocation? {
         switch change {
         case .key(let new) where state == .enabled && new.state != .enabled: .credential
-        // What is left is its policy and its tags, or a call that is repeated.
+        // If these fields are unchanged, the call changes the policy or the tags, or is a repeat.
         case .key(let new): (new.state, new.description, new.schedule, new.rotations) == (state, description, schedule, rotations) ? .policy : nil
         case .removeGrant: .credential
-        // Policies can grant by `kms:ResourceAliases`.
+        // Policies can grant access based on `kms:ResourceAliases`.
         case .removeAlias: .policy
         case .material, .alias, .grant, .destroy: nil
         }
     }
 
-    /// What stores the key, with random material for its newest generation.
+    /// Returns the changes that store the key, with random material for its newest generation.
     package func withNewMaterial(_ keyring: Keyring) throws -> [KeyChange] {
         let wrapped = try keyring.wrapKeyMaterial(.random(count: AESGCM.keyByteCount), reference: newest.reference)
         return [.key(self), .material(newest, wrapped: wrapped)]
     }
 
-    /// What gives the key its next generation.
+    /// Returns the changes that give the key its next generation.
     package func rotated(at now: Timestamp, onDemand: Bool, _ keyring: Keyring) throws -> [KeyChange] {
         var key = self
         key.rotations.append(Rotation(at: now, isOnDemand: onDemand))

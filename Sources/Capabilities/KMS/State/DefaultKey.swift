@@ -4,20 +4,23 @@ internal import State
 package enum DefaultKey {
     package static let alias = "alias/aws/secretsmanager"
 
-    /// - Parameter id: A `KmsKeyId` that names some key, or none.
+    /// Whether `id` is empty or is the default key's alias or alias ARN.
+    ///
+    /// - Parameter id: A `KmsKeyId`, if there is one.
     package static func isNamed(by id: String?) -> Bool { (id ?? "").isEmpty || id == alias || id?.hasSuffix(":" + alias) == true }
 }
 
-/// As KMS shows it. It has no row, and its material is the keyring's.
+/// The default key as the KMS API presents it. It has no stored row, and its material comes from the keyring.
 extension DefaultKey {
-    /// Its UUID, which is the same in every account.
+    /// The key's UUID, which is the same in every account.
     static let number: UInt128 = 0xDEFA_0175_5EC2_4E75_8C0C_1A7E_0000_0001
     private static let uuid = id(in: .nobody).uuid
 
     static func id(in account: AccountID) -> KeyID { KeyID(account: account, number: number) }
 
-    /// ``isNamed(by:)``, or by its UUID, which nobody knows below ``FeatureLevel/v0_6``.
-    package static func isMeant(by id: String?) -> Bool { isNamed(by: id) || id == uuid || id?.hasSuffix(":key/" + uuid) == true }
+    /// Like ``isNamed(by:)``, but also accepts the key's UUID or ARN, which are not recognized below
+    /// ``FeatureLevel/v0_6``.
+    package static func isIdentified(by id: String?) -> Bool { isNamed(by: id) || id == uuid || id?.hasSuffix(":key/" + uuid) == true }
 
     static func record(_ id: KeyID, createdAt: Timestamp, in scope: ARNScope) -> KeyRecord {
         let policy = """
@@ -31,17 +34,18 @@ extension DefaultKey {
     }
 }
 
-/// The key behind `alias/aws/ssm`. Like ``DefaultKey`` it has no row. Only queries know it: for `apply` it does not exist, as in earlier releases.
+/// The key that `alias/aws/ssm` points to. Like ``DefaultKey``, it has no stored row. Only queries see it: for `apply`
+/// it does not exist, as in earlier releases.
 package enum ParameterDefaultKey {
     package static let alias = "alias/aws/ssm"
     static let number = DefaultKey.number + 1
 
     static func id(in account: AccountID) -> KeyID { KeyID(account: account, number: number) }
 
-    /// - Parameter model: The account's ``DefaultKey``.
-    static func record(like model: KeyRecord) -> KeyRecord {
-        let policy = model.policy.replacing("auto-secretsmanager-2", with: "auto-ssm-1")
-        var key = KeyRecord(id: id(in: model.id.account), createdAt: model.createdAt, policy: policy)
+    /// - Parameter template: The record of the account's ``DefaultKey``.
+    static func record(like template: KeyRecord) -> KeyRecord {
+        let policy = template.policy.replacing("auto-secretsmanager-2", with: "auto-ssm-1")
+        var key = KeyRecord(id: id(in: template.id.account), createdAt: template.createdAt, policy: policy)
         key.description = "Default key that protects my SSM parameters when no other key is defined"
         return key
     }

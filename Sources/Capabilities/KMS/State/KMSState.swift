@@ -3,12 +3,12 @@ internal import Keyring
 internal import LMDB
 package import State
 
-/// What KMS adds to the replicated state.
+/// The commands and tables that KMS adds to the replicated state.
 package enum KMSState {
     package static let description = StateDescription(
         commands: [ChangeKeys.self], tables: [.keys, .keyMaterial], salvage: { try $0.salvageKeys() },
         overdue: { store, time, limit in
-            try store.keys { $0.isDeleted(by: time) }.prefix(limit).map { OverdueDeletion(.key, arn: $0.id.arn(in: store.scope)) }
+            try store.keys { $0.isDeletionDue(by: time) }.prefix(limit).map { OverdueDeletion(.key, arn: $0.id.arn(in: store.scope)) }
         })
 }
 
@@ -18,12 +18,12 @@ extension StateTables {
 }
 
 extension TableDescription {
-    /// Sort of thing, account, name -> sealed record of a KMS key, an alias or a grant.
-    package static let keys = TableDescription("keys", place: 23, sweep: .sealed(.keys), verify: nil)
-    /// Reference of one generation of a KMS key -> its material, wrapped by the keyring for that reference, and sealed.
+    /// Row kind, account, name -> sealed record of a KMS key, an alias or a grant.
+    package static let keys = TableDescription("keys", snapshotOrder: 23, sweep: .sealed(.keys), verify: nil)
+    /// Key generation reference -> its material, wrapped by the keyring for that reference and then sealed.
     static let keyMaterial = TableDescription(
-        "keyMaterial", place: 24, sweep: .sealed(.keyMaterial) { row, key, step in try step.renew(material: row, at: key) },
-        verify: { try $0.openAllMaterial() })
+        "keyMaterial", snapshotOrder: 24, sweep: .sealed(.keyMaterial) { row, key, step in try step.rewrap(material: row, at: key) },
+        verify: { try $0.verifyAllMaterial() })
 }
 
 extension SweptTable {
@@ -32,15 +32,15 @@ extension SweptTable {
 }
 
 extension Transition {
-    fileprivate func renew(material row: [UInt8], at key: [UInt8]) throws -> [UInt8] {
-        guard isOld(row.span.bytes) else { return row }
+    fileprivate func rewrap(material row: [UInt8], at key: [UInt8]) throws -> [UInt8] {
+        guard isWrappedUnderOldTerm(row.span.bytes) else { return row }
         return try store.keyring.rewrapKeyMaterial(row, reference: String(decoding: key, as: UTF8.self), term: keyTerm)
     }
 }
 
 extension StateStore {
     /// Unwraps every generation of every key.
-    fileprivate func openAllMaterial() throws -> TableCheck {
+    fileprivate func verifyAllMaterial() throws -> TableCheck {
         let generations = try keys(where: { _ in true }).flatMap(\.generations)
         for generation in generations where try material(generation) == nil { throw StoreError.corrupted(table: tables.keyMaterial.name) }
         return TableCheck(rowCount: generations.count, valueCount: generations.count, lostValueCount: 0)

@@ -1,17 +1,17 @@
 import ByteCodec
 import State
 
-/// The keys of the table `keys`: `sort | account | name`.
-enum KeyRow: UInt8 {
+/// The kinds of row in the `keys` table. Row keys have the form `kind | account | name`.
+enum KeyRowKind: UInt8 {
     case key = 1
     case alias = 2
     case grant = 3
 
-    /// The first byte of each row.
+    /// The format version, stored as the first byte of each row.
     fileprivate static let format: UInt8 = 1
 
-    func of(_ account: AccountID, _ name: String = "") -> [UInt8] { [rawValue] + StateKeys.account(account).array + Array(name.utf8) }
-    func of(_ id: KeyID, _ name: String = "") -> [UInt8] { of(id.account, id.uuid + name) }
+    func rowKey(_ account: AccountID, _ name: String = "") -> [UInt8] { [rawValue] + StateKeys.account(account).array + Array(name.utf8) }
+    func rowKey(_ id: KeyID, _ name: String = "") -> [UInt8] { rowKey(id.account, id.uuid + name) }
 }
 
 extension ByteWriter {
@@ -21,7 +21,7 @@ extension ByteWriter {
     }
 
     mutating func write(_ key: KeyRecord) {
-        write(KeyRow.format)
+        write(KeyRowKind.format)
         write(key.id)
         write(key.createdAt)
         write(key.policy)
@@ -45,7 +45,7 @@ extension ByteWriter {
     }
 
     mutating func write(_ alias: KeyAlias) {
-        write(KeyRow.format)
+        write(KeyRowKind.format)
         write(alias.name)
         write(alias.key)
         write(alias.createdAt)
@@ -53,7 +53,7 @@ extension ByteWriter {
     }
 
     mutating func write(_ grant: KeyGrant) {
-        write(KeyRow.format)
+        write(KeyRowKind.format)
         write(grant.key)
         write(grant.issuer)
         write(grant.createdAt)
@@ -65,7 +65,7 @@ extension ByteWriter {
         }
         write(grant.id)
         write(optional: grant.name) { $0.write($1) }
-        write(optional: grant.retirer) { $0.write($1) }
+        write(optional: grant.retiringPrincipal) { $0.write($1) }
     }
 
     mutating func write(_ command: ChangeKeys) {
@@ -104,7 +104,7 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    /// Of any list here; far more than the API lets one have.
+    /// Maximum length of any decoded list; far more than the API allows.
     private static var keyListMax: Int { 65_536 }
 
     private mutating func keyID() throws(DecodingFailure) -> KeyID { KeyID(account: try account(), number: try number()) }
@@ -115,7 +115,7 @@ extension ByteReader {
     }
 
     mutating func keyRecord() throws(DecodingFailure) -> KeyRecord {
-        try expect(KeyRow.format)
+        try expect(KeyRowKind.format)
         var key = KeyRecord(id: try keyID(), createdAt: try timestamp(), policy: try text())
         switch try number(UInt8.self) {
         case 1: key.state = .enabled
@@ -133,16 +133,16 @@ extension ByteReader {
     }
 
     mutating func keyAlias() throws(DecodingFailure) -> KeyAlias {
-        try expect(KeyRow.format)
+        try expect(KeyRowKind.format)
         return KeyAlias(name: try text(max: KeyAlias.nameBytesMax), key: try keyID(), createdAt: try timestamp(), changedAt: try timestamp())
     }
 
     mutating func keyGrant() throws(DecodingFailure) -> KeyGrant {
-        try expect(KeyRow.format)
+        try expect(KeyRowKind.format)
         var grant = KeyGrant(key: try keyID(), issuer: try account(), createdAt: try timestamp(), grantee: try text(), scope: try grantScope())
         grant.id = try grantID()
         grant.name = try optionalText(max: .max)
-        grant.retirer = try optionalText(max: .max)
+        grant.retiringPrincipal = try optionalText(max: .max)
         return grant
     }
 
@@ -162,7 +162,7 @@ extension ByteReader {
         case 1: return .key(try keyRecord())
         case 2:
             return .material(
-                KeyGeneration(key: try keyID(), number: Int(try number(UInt32.self))), wrapped: try field(max: Limits.wrappedDataKeyBytesMax))
+                KeyGeneration(key: try keyID(), number: Int(try number(UInt32.self))), wrapped: try field(max: StateLimits.wrappedDataKeyBytesMax))
         case 3: return .alias(try keyAlias())
         case 4: return .removeAlias(try text(max: KeyAlias.nameBytesMax))
         case 5: return .grant(try keyGrant())

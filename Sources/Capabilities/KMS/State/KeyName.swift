@@ -2,12 +2,12 @@ package import AuditRecords
 import Crypto
 package import State
 
-/// A KMS key of some account.
+/// Identifies a KMS key by account and UUID.
 package struct KeyID: Hashable, Sendable {
     package let account: AccountID
     let number: UInt128
 
-    /// A UUID of version 4 (RFC 9562, section 5.4).
+    /// Creates an ID with a version 4 UUID (RFC 9562, section 5.4).
     package static func random(in account: AccountID) -> KeyID {
         let bits = SecureRandom.identifier()
         let (high, low): (UInt64, UInt64) = (bits.high & ~0xF000 | 0x4000, bits.low >> 2 | 0x8000_0000_0000_0000)
@@ -17,26 +17,26 @@ package struct KeyID: Hashable, Sendable {
     package var uuid: String { AuditID(high: UInt64(number >> 64), low: UInt64(truncatingIfNeeded: number)).description }
     package var isDefault: Bool { number == DefaultKey.number }
     package var isParameterDefault: Bool { number == ParameterDefaultKey.number }
-    /// Whether KMS shows it as managed by AWS.
-    var isManaged: Bool { isDefault || isParameterDefault }
+    /// Whether KMS reports the key as AWS managed.
+    var isAWSManaged: Bool { isDefault || isParameterDefault }
 
     package func arn(in scope: ARNScope) -> String { scope.kmsARN(account: account, "key/" + uuid) }
 }
 
-/// Names are read as bytes: reads and writes under a key come this way.
+/// Key names are parsed as raw bytes for speed, since every read and write under a KMS key parses one.
 private typealias NameBytes = Slice<UnsafeRawBufferPointer>
 
 extension Slice<UnsafeRawBufferPointer> {
     fileprivate var text: String { String(decoding: self, as: UTF8.self) }
 
-    /// Takes `word` off the front, if it stands there.
+    /// Removes `word` from the front if it is there, and returns whether it was.
     fileprivate mutating func skip(_ word: String) -> Bool {
         guard starts(with: word.utf8) else { return false }
         self = dropFirst(word.utf8.count)
         return true
     }
 
-    /// Takes off what stands before `end`, and that.
+    /// Removes and returns the text before `end`, and also removes `end`.
     fileprivate mutating func take(until end: Unicode.Scalar) -> String {
         let field = prefix { $0 != UInt8(ascii: end) }
         self = dropFirst(field.count + 1)
@@ -48,8 +48,8 @@ extension KeyID {
     fileprivate init?(account: AccountID, uuid: NameBytes) {
         guard uuid.count == 36 else { return nil }
         var number: UInt128 = 0
-        for (place, byte) in uuid.enumerated() {
-            switch (place == 8 || place == 13 || place == 18 || place == 23, byte) {
+        for (offset, byte) in uuid.enumerated() {
+            switch (offset == 8 || offset == 13 || offset == 18 || offset == 23, byte) {
             case (true, UInt8(ascii: "-")): continue
             case (false, UInt8(ascii: "0")...UInt8(ascii: "9")): number = number << 4 | UInt128(byte & 0xF)
             case (false, UInt8(ascii: "a")...UInt8(ascii: "f")): number = number << 4 | UInt128(byte & 0xF + 9)
@@ -60,14 +60,14 @@ extension KeyID {
     }
 }
 
-/// The material that a key got when it was made, which has the number 1, or by a rotation.
+/// One version of a key's material. Generation 1 is created with the key, and each rotation adds another.
 package struct KeyGeneration: Hashable, Sendable {
     package let key: KeyID
     package let number: Int
 
-    /// What ciphertexts name it by.
+    /// The string by which ciphertexts identify this generation.
     package var reference: String { "kms/\(key.account)/\(key.uuid)/\(number)" }
-    /// AWS's `KeyMaterialId`. It tells nothing of the material.
+    /// AWS's `KeyMaterialId`. It reveals nothing about the material.
     package var materialID: String {
         let text = reference
         return SHA256.hash(text.utf8.span.bytes).hex
@@ -89,12 +89,13 @@ extension KeyGeneration {
         self = found
     }
 
-    /// Whether a valid `KmsKeyId` is the id or the ARN of the key that a reference names. It only compares, for `apply` asks at each write.
-    package static func isKey(of reference: String, spelledBy name: String) -> Bool {
+    /// Whether a valid `KmsKeyId` is the ID or ARN of the key in `reference`. It compares bytes without parsing,
+    /// because `apply` calls it on every write.
+    package static func isKey(of reference: String, namedBy name: String) -> Bool {
         reference.utf8.span.bytes.withUnsafeBytes { reference in
             name.utf8.span.bytes.withUnsafeBytes { name in
                 let uuid = reference.dropFirst("kms/123456789012/".utf8.count).prefix(36)
-                // An alias has no colon.
+                // Aliases contain no colon, so an alias cannot match `:key/`.
                 guard name.count == 36 || name.dropLast(36).suffix(5).elementsEqual(":key/".utf8) else { return false }
                 return name.suffix(36).elementsEqual(uuid)
             }
@@ -102,18 +103,18 @@ extension KeyGeneration {
     }
 }
 
-/// What somebody calls a key: its id, an alias, or the ARN of either (kms-api.md section 3).
+/// A reference to a key: its ID, an alias, or the ARN of either (kms-api.md section 3).
 package enum KeyName: Hashable, Sendable {
     case key(KeyID)
-    /// With `alias/`.
+    /// The name includes the `alias/` prefix.
     case alias(AccountID, String)
 
-    /// - Parameter account: Whose key is meant by what is no ARN.
+    /// - Parameter account: The account to assume if `text` is not an ARN.
     package init(_ text: String, for account: AccountID, in scope: ARNScope) throws(KeyFailure) {
-        self = try text.utf8.span.bytes.withUnsafeBytes { bytes throws(KeyFailure) in try Self.read(bytes[...], for: account, in: scope) }
+        self = try text.utf8.span.bytes.withUnsafeBytes { bytes throws(KeyFailure) in try Self.parse(bytes[...], for: account, in: scope) }
     }
 
-    private static func read(_ whole: NameBytes, for account: AccountID, in scope: ARNScope) throws(KeyFailure) -> KeyName {
+    private static func parse(_ whole: NameBytes, for account: AccountID, in scope: ARNScope) throws(KeyFailure) -> KeyName {
         var (owner, rest, isKey) = (account, whole, false)
         if rest.skip("arn:") {
             let (partition, service, region) = (rest.take(until: ":"), rest.take(until: ":"), rest.take(until: ":"))
@@ -127,7 +128,7 @@ package enum KeyName: Hashable, Sendable {
         }
         if !isKey, rest.starts(with: "alias/".utf8) { return .alias(owner, rest.text) }
         guard let id = KeyID(account: owner, uuid: rest) else {
-            // The id of a multi-Region key is valid, though there are none here.
+            // A multi-Region key ID is well-formed, although no such keys exist here.
             let isValid = rest.text.hasPrefix("mrk-") && rest.count == 36 && rest.text.dropFirst(4).allSatisfy(\.isHexDigit)
             throw .notFound(isValid ? "Key '\(scope.kmsARN(account: owner, "key/" + rest.text))' does not exist" : "Invalid keyId '\(rest.text)'")
         }
@@ -148,13 +149,13 @@ package enum KeyName: Hashable, Sendable {
         }
     }
 
-    /// What KMS says when there is no such key.
+    /// The error that KMS returns when the key does not exist.
     package func notFound(in scope: ARNScope) -> KeyFailure {
         if case .key = self { .notFound("Key '\(arn(in: scope))' does not exist") } else { .notFound("Alias \(arn(in: scope)) is not found.") }
     }
 }
 
-/// Why a key cannot be used, in the words of KMS.
+/// Why a key cannot be used, with the messages of AWS KMS.
 package enum KeyFailure: Error, Hashable, CustomStringConvertible {
     case notFound(String)
     case disabled(arn: String)
@@ -162,7 +163,7 @@ package enum KeyFailure: Error, Hashable, CustomStringConvertible {
 
     package var description: String {
         switch self {
-        case .notFound(let sentence): sentence
+        case .notFound(let message): message
         case .disabled(let arn): "\(arn) is disabled."
         case .pendingDeletion(let arn): "\(arn) is pending deletion."
         }
@@ -182,7 +183,7 @@ extension ARNScope {
 }
 
 extension AuditFields {
-    /// The key's account sees the record, too.
+    /// Adds the key and its account, so that the key's account can also see the audit record.
     package mutating func add(key: KeyName, in scope: ARNScope) {
         add(.account, key.account.description)
         add(.resource, key.arn(in: scope))

@@ -1,6 +1,6 @@
 package import State
 
-/// Everything about a KMS key but its material, its aliases and its grants: one sealed row.
+/// A KMS key's metadata, stored as one sealed row. Its material, aliases and grants are stored separately.
 package struct KeyRecord: Equatable, Sendable {
     package enum State: Equatable, Sendable {
         case enabled
@@ -8,10 +8,10 @@ package struct KeyRecord: Equatable, Sendable {
         case pendingDeletion(Timestamp)
     }
 
-    /// When the leader gives the key new material.
+    /// The schedule on which the leader rotates the key.
     package struct Schedule: Equatable, Sendable {
         package var days: UInt16
-        /// When it was switched on, or last kept.
+        /// When rotation was enabled, or when the last scheduled rotation ran.
         package var since: Timestamp
 
         package init(days: UInt16, since: Timestamp) { (self.days, self.since) = (days, since) }
@@ -26,22 +26,22 @@ package struct KeyRecord: Equatable, Sendable {
 
     package let id: KeyID
     package let createdAt: Timestamp
-    /// With unique ids in the place of users and roles.
+    /// The key policy, with users and roles replaced by their unique IDs.
     package var policy: String
     package var state = State.enabled
     package var description = ""
     package var tags: [Tag] = []
     package var schedule: Schedule?
-    /// One for each generation behind the first.
+    /// One entry for each generation after the first.
     package var rotations: [Rotation] = []
 
     package init(id: KeyID, createdAt: Timestamp, policy: String) { (self.id, self.createdAt, self.policy) = (id, createdAt, policy) }
 
-    /// The one that encrypts.
+    /// The generation used for encryption.
     package var newest: KeyGeneration { KeyGeneration(key: id, number: rotations.count + 1) }
     package var generations: [KeyGeneration] { (1...newest.number).map { KeyGeneration(key: id, number: $0) } }
 
-    /// Why it neither encrypts nor decrypts; nil if it does.
+    /// Why the key cannot encrypt or decrypt; nil if it is usable.
     package func failure(in scope: ARNScope) -> KeyFailure? {
         switch state {
         case .enabled: nil
@@ -55,7 +55,7 @@ package struct KeyRecord: Equatable, Sendable {
 package struct KeyAlias: Equatable, Sendable {
     package static let nameBytesMax = 256
 
-    /// With `alias/`.
+    /// Includes the `alias/` prefix.
     package let name: String
     package let key: KeyID
     package let createdAt: Timestamp
@@ -66,9 +66,9 @@ package struct KeyAlias: Equatable, Sendable {
     }
 }
 
-/// Names and values that a ciphertext is bound to. Their order does not count, and each of their bytes does.
+/// The key-value pairs that a ciphertext is bound to. Their order does not matter, but they are compared byte for byte.
 package struct EncryptionContext: Equatable, Sendable {
-    /// By name.
+    /// Sorted by name.
     package let pairs: [Tag]
 
     package init(_ pairs: [Tag] = []) { self.pairs = pairs.sorted { $0.key < $1.key } }
@@ -76,54 +76,54 @@ package struct EncryptionContext: Equatable, Sendable {
     package var texts: [String] { pairs.flatMap { [$0.key.rawValue, $0.value] } }
 }
 
-/// Lets somebody use a key, beside those whom its policy lets (kms-api.md section 9).
+/// Allows a principal to use a key, in addition to what the key policy allows (kms-api.md section 9).
 package struct KeyGrant: Equatable, Sendable {
     static let idBytesMax = 64
 
-    /// What the encryption context must have.
+    /// The pairs that a request's encryption context must contain.
     package struct Constraint: Equatable, Sendable {
         package let context: EncryptionContext
-        /// Whether it may have nothing else.
+        /// Whether the context must contain no other pairs.
         package let isExact: Bool
 
         package init(_ context: EncryptionContext, isExact: Bool) { (self.context, self.isExact) = (context, isExact) }
 
-        /// As in AWS, the case of names does not count here (model, `GrantConstraints`).
-        package func admits(_ other: EncryptionContext) -> Bool {
+        /// As in AWS, names are case-insensitive here (see `GrantConstraints` in the API model).
+        package func isSatisfied(_ other: EncryptionContext) -> Bool {
             func folded(_ pair: Tag) -> Tag { Tag(key: TagKey(pair.key.rawValue.lowercased()), value: pair.value) }
             let (wanted, given) = (context.pairs.map(folded), other.pairs.map(folded))
             return wanted.allSatisfy { given.contains($0) } && (!isExact || given.allSatisfy { wanted.contains($0) })
         }
     }
 
-    /// What it allows.
+    /// What a grant allows.
     package struct Scope: Equatable, Sendable {
-        /// Without `kms:`.
+        /// Operation names without the `kms:` prefix.
         package let operations: [String]
         package let constraint: Constraint?
 
         package init(operations: [String], constraint: Constraint?) { (self.operations, self.constraint) = (operations, constraint) }
 
-        /// Whether it allows all that `other` does.
+        /// Whether this scope allows everything that `other` allows.
         package func covers(_ other: Scope) -> Bool {
             guard other.operations.allSatisfy({ operations.contains($0) }) else { return false }
             guard let constraint else { return true }
             guard let narrower = other.constraint else { return false }
-            return constraint.admits(narrower.context) && (narrower.isExact || !constraint.isExact)
+            return constraint.isSatisfied(narrower.context) && (narrower.isExact || !constraint.isExact)
         }
     }
 
     package let key: KeyID
-    /// The account of whoever made it.
+    /// The account of the caller that created the grant.
     package let issuer: AccountID
     package let createdAt: Timestamp
-    /// As a stored policy has a principal; so is ``retirer``.
+    /// A principal in the form that stored policies use. ``retiringPrincipal`` has the same form.
     package let grantee: String
     package let scope: Scope
     /// 64 hexadecimal digits.
     package var id = ""
     package var name: String?
-    package var retirer: String?
+    package var retiringPrincipal: String?
 
     package init(key: KeyID, issuer: AccountID, createdAt: Timestamp, grantee: String, scope: Scope) {
         (self.key, self.issuer, self.createdAt, self.grantee, self.scope) = (key, issuer, createdAt, grantee, scope)

@@ -4,13 +4,14 @@ internal import LMDB
 package import State
 
 extension Salvage {
-    /// Whether a key that is missing may have been lost, and not deleted.
+    /// Whether a missing key may have been lost to damage rather than deleted.
     package var mayHaveLostKeys: Bool { !lost(store.tables.keys).isEmpty }
 
-    /// A key's policy is in its own row, so a key is either whole or lost. Removes what is left of the lost ones.
+    /// Removes the remaining material, aliases and grants of lost keys. A key's policy is in the key's own row, so a
+    /// key is either intact or lost.
     func salvageKeys() throws {
         let tables = store.tables
-        reportRows(of: tables.keys, content: "KMS keys, aliases and grants")
+        reportLostRows(of: tables.keys, content: "KMS keys, aliases and grants")
         var (keptKeys, keptMaterial) = (Set<KeyID>(), Set<[UInt8]>())
         for key in try store.keys(where: { _ in true }) {
             try store.environment.write { txn in
@@ -20,7 +21,7 @@ extension Salvage {
                     let reference = Array(generation.reference.utf8)
                     keptMaterial.insert(reference)
                     guard (try? store.material(generation, in: txn)) == nil else { continue }
-                    // New material keeps the key usable, with its other generations.
+                    // Replace the lost material, so that the key and its other generations stay usable.
                     let wrapped = try store.keyring.wrapKeyMaterial(.random(count: AESGCM.keyByteCount), reference: generation.reference)
                     try seal(wrapped, in: tables.keyMaterial, key: reference, &txn)
                     report(key.id.arn(in: store.scope), "generation \(generation.number) is lost, and with it all that it has encrypted")

@@ -3,10 +3,10 @@ package import Keyring
 package import LMDB
 package import State
 
-/// A key, and the state that showed it.
+/// A key record, with the position in the state at which it was read.
 package struct FoundKey: Sendable {
     package let record: KeyRecord
-    /// Of its account.
+    /// The revision of the key's account.
     package let basis: AccessBasis
     package let appliedIndex: UInt64
 }
@@ -15,13 +15,13 @@ package struct FoundKey: Sendable {
 extension StateStore {
     package func key(_ name: KeyName) throws -> FoundKey? {
         try environment.read { txn in
-            guard let record = try shownKey(name, in: txn), let revision = try accessRevision(of: name.account, in: txn) else { return nil }
+            guard let record = try visibleKey(name, in: txn), let revision = try accessRevision(of: name.account, in: txn) else { return nil }
             let basis = AccessBasis(account: name.account, revision: revision)
             return FoundKey(record: record, basis: basis, appliedIndex: try position(in: txn).appliedIndex)
         }
     }
 
-    private func shownKey(_ name: KeyName, in txn: borrowing some Transaction & ~Copyable) throws -> KeyRecord? {
+    private func visibleKey(_ name: KeyName, in txn: borrowing some Transaction & ~Copyable) throws -> KeyRecord? {
         guard [.alias(name.account, ParameterDefaultKey.alias), .key(ParameterDefaultKey.id(in: name.account))].contains(name) else {
             guard let id = try keyID(name, in: txn) else { return nil }
             return try key(id, in: txn)
@@ -29,63 +29,63 @@ extension StateStore {
         return try key(DefaultKey.id(in: name.account), in: txn).map(ParameterDefaultKey.record(like:))
     }
 
-    /// The UUIDs of an account's keys, the default keys among them, in order.
+    /// Returns the sorted UUIDs of an account's keys, including the default keys.
     ///
-    /// - Parameter last: Only those behind it; so in the other lists.
+    /// - Parameter last: Only entries after this one are returned. The other list queries use it in the same way.
     package func keyUUIDs(of account: AccountID, after last: String = "", limit: Int = .max) throws -> [String] {
         var found: [String] = []
         try environment.read { txn in
-            let prefix = KeyRow.key.of(account)
-            try tables.keys.raw.forEach(prefix: prefix.span.bytes, from: .after(KeyRow.key.of(account, last)), in: txn) { key, _ in
+            let prefix = KeyRowKind.key.rowKey(account)
+            try tables.keys.raw.forEach(prefix: prefix.span.bytes, from: .after(KeyRowKind.key.rowKey(account, last)), in: txn) { key, _ in
                 found.append(key.withUnsafeBytes { String(decoding: $0.dropFirst(prefix.count), as: UTF8.self) })
                 return found.count < limit ? .continue : .stop
             }
         }
-        for given in [DefaultKey.id(in: account).uuid, ParameterDefaultKey.id(in: account).uuid] where given > last {
-            found.insert(given, at: found.firstIndex { $0 > given } ?? found.count)
+        for builtIn in [DefaultKey.id(in: account).uuid, ParameterDefaultKey.id(in: account).uuid] where builtIn > last {
+            found.insert(builtIn, at: found.firstIndex { $0 > builtIn } ?? found.count)
         }
         return Array(found.prefix(limit))
     }
 
-    /// Of all accounts.
+    /// Returns the matching keys of all accounts.
     func keys(where isWanted: (KeyRecord) -> Bool) throws -> [KeyRecord] {
         try environment.read { txn in
-            try keyRows([KeyRow.key.rawValue], in: txn) { reader throws(DecodingFailure) in
+            try keyRows([KeyRowKind.key.rawValue], in: txn) { reader throws(DecodingFailure) in
                 let key = try reader.keyRecord()
                 return isWanted(key) ? key : nil
             }
         }
     }
 
-    /// By name, those of the default keys among them.
+    /// Returns an account's aliases sorted by name, including those of the default keys.
     package func aliases(of account: AccountID, after last: String = "", limit: Int = .max) throws -> [KeyAlias] {
         try environment.read { txn -> [KeyAlias] in
-            var found: [KeyAlias] = try keyRows(KeyRow.alias.of(account), after: last, limit: limit, in: txn) { reader throws(DecodingFailure) in
+            var found: [KeyAlias] = try keyRows(KeyRowKind.alias.rowKey(account), after: last, limit: limit, in: txn) { reader throws(DecodingFailure) in
                 try reader.keyAlias()
             }
             for name in [DefaultKey.alias, ParameterDefaultKey.alias] where name > last {
-                guard let given = try shownAlias(name, of: account, in: txn) else { continue }
-                found.insert(given, at: found.firstIndex { $0.name > given.name } ?? found.count)
+                guard let builtIn = try visibleAlias(name, of: account, in: txn) else { continue }
+                found.insert(builtIn, at: found.firstIndex { $0.name > builtIn.name } ?? found.count)
             }
             return Array(found.prefix(limit))
         }
     }
 
     package func alias(_ name: String, of account: AccountID) throws -> KeyAlias? {
-        try environment.read { txn in try shownAlias(name, of: account, in: txn) }
+        try environment.read { txn in try visibleAlias(name, of: account, in: txn) }
     }
 
-    private func shownAlias(_ name: String, of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> KeyAlias? {
+    private func visibleAlias(_ name: String, of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> KeyAlias? {
         guard name == ParameterDefaultKey.alias else { return try alias(name, of: account, in: txn) }
-        return try shownKey(.alias(account, name), in: txn).map { KeyAlias(name: name, key: $0.id, createdAt: $0.createdAt, changedAt: $0.createdAt) }
+        return try visibleKey(.alias(account, name), in: txn).map { KeyAlias(name: name, key: $0.id, createdAt: $0.createdAt, changedAt: $0.createdAt) }
     }
 
-    /// By id.
+    /// Returns a key's grants, sorted by ID.
     package func grants(
         on key: KeyID, after last: String = "", limit: Int = .max, where isWanted: (KeyGrant) -> Bool = { _ in true }
     ) throws -> [KeyGrant] {
         try environment.read { txn in
-            try keyRows(KeyRow.grant.of(key), after: last, limit: limit, in: txn) { reader throws(DecodingFailure) in
+            try keyRows(KeyRowKind.grant.rowKey(key), after: last, limit: limit, in: txn) { reader throws(DecodingFailure) in
                 let grant = try reader.keyGrant()
                 return isWanted(grant) ? grant : nil
             }
@@ -94,13 +94,14 @@ extension StateStore {
 
     package func grant(_ id: String, on key: KeyID) throws -> KeyGrant? { try environment.read { txn in try grant(id, on: key, in: txn) } }
 
-    /// What brings the keys, aliases and grants of an account from a revision to the newest one, in no order and without material.
+    /// Returns the changes that bring an account's keys, aliases and grants from `revision` up to date. They are
+    /// unordered and exclude key material.
     ///
-    /// - Returns: Nil if ``AccountJournal`` does not know.
+    /// - Returns: Nil if the ``AccountJournal`` does not cover that range.
     package func keyChanges(of account: AccountID, after revision: UInt64) throws -> (revision: UInt64, changes: [KeyChange])? {
         try environment.read { txn -> (revision: UInt64, changes: [KeyChange])? in
             guard let newest = try accessRevision(of: account, in: txn),
-                let rows = journal.rows(JournalRow.self, of: account, after: revision, through: newest)
+                let rows = journal.rows(KeyJournalRow.self, of: account, after: revision, through: newest)
             else { return nil }
             var changes: [KeyChange] = []
             for row in rows {
@@ -114,30 +115,30 @@ extension StateStore {
         }
     }
 
-    /// On the keys of all accounts.
+    /// Returns the grants with this retiring principal, on the keys of all accounts.
     package func grants(retiredBy principal: String) throws -> [KeyGrant] {
         try environment.read { txn in
-            try keyRows([KeyRow.grant.rawValue], in: txn) { reader throws(DecodingFailure) in
+            try keyRows([KeyRowKind.grant.rawValue], in: txn) { reader throws(DecodingFailure) in
                 let grant = try reader.keyGrant()
-                return grant.retirer == principal ? grant : nil
+                return grant.retiringPrincipal == principal ? grant : nil
             }
         }
     }
 
     // MARK: Material
 
-    /// Whatever state the key is in; nil if it is deleted.
+    /// Returns the material regardless of the key's state, or nil if the key was deleted.
     package func material(_ generation: KeyGeneration) throws -> KeyMaterial? { try environment.read { txn in try material(generation, in: txn) } }
 
-    /// What encrypts under a `KmsKeyId`; nil for the default key. No policy is asked.
+    /// Returns the material that encrypts under a `KmsKeyId`, or nil for the default key. No policy is checked.
     ///
     /// - Throws: ``KeyFailure``.
     package func material(ofKeyNamed text: String?, for account: AccountID) throws -> KeyMaterial? {
-        guard let text, !DefaultKey.isMeant(by: text) else { return nil }
+        guard let text, !DefaultKey.isIdentified(by: text) else { return nil }
         return try usableMaterial(of: try KeyName(text, for: account, in: scope), nil)
     }
 
-    /// What decrypts a value; nil for the default key. No policy is asked.
+    /// Returns the material that decrypts a value, or nil for the default key. No policy is checked.
     ///
     /// - Throws: ``KeyFailure``.
     package func material(of value: EncryptedValue) throws -> KeyMaterial? {
@@ -158,7 +159,7 @@ extension StateStore {
         return try KeyMaterial(wrapped: wrapped, reference: reference, keyring: keyring)
     }
 
-    /// Nil for an alias that is not there. Whether a key is, is not looked at.
+    /// Resolves a name to a key ID, or returns nil for an unknown alias. It does not check that the key exists.
     package func keyID(_ name: KeyName, in txn: borrowing some Transaction & ~Copyable) throws -> KeyID? {
         switch name {
         case .key(let id): return id
@@ -172,20 +173,20 @@ extension StateStore {
             guard let key = try key(DefaultKey.id(in: account), in: txn) else { return nil }
             return KeyAlias(name: name, key: key.id, createdAt: key.createdAt, changedAt: key.createdAt)
         }
-        let place = KeyRow.alias.of(account, name)
-        guard name.utf8.count <= KeyAlias.nameBytesMax, let row = try open(tables.keys, key: place.span.bytes, in: txn) else { return nil }
+        let rowKey = KeyRowKind.alias.rowKey(account, name)
+        guard name.utf8.count <= KeyAlias.nameBytesMax, let row = try open(tables.keys, key: rowKey.span.bytes, in: txn) else { return nil }
         return try decode(keyRow: row) { reader throws(DecodingFailure) in try reader.keyAlias() }
     }
 
     private func grant(_ id: String, on key: KeyID, in txn: borrowing some Transaction & ~Copyable) throws -> KeyGrant? {
-        let place = KeyRow.grant.of(key, id)
-        guard id.utf8.count <= KeyGrant.idBytesMax, let row = try open(tables.keys, key: place.span.bytes, in: txn) else { return nil }
+        let rowKey = KeyRowKind.grant.rowKey(key, id)
+        guard id.utf8.count <= KeyGrant.idBytesMax, let row = try open(tables.keys, key: rowKey.span.bytes, in: txn) else { return nil }
         return try decode(keyRow: row) { reader throws(DecodingFailure) in try reader.keyGrant() }
     }
 
     package func key(_ id: KeyID, in txn: borrowing some Transaction & ~Copyable) throws -> KeyRecord? {
         guard id.isDefault else {
-            return try keyRows(KeyRow.key.of(id), in: txn) { reader throws(DecodingFailure) in try reader.keyRecord() }.first
+            return try keyRows(KeyRowKind.key.rowKey(id), in: txn) { reader throws(DecodingFailure) in try reader.keyRecord() }.first
         }
         guard let row = try open(tables.accounts, key: StateKeys.account(id.account).span.bytes, in: txn) else { return nil }
         let account = try decode(tables.accounts) { try AccountRecord(decoding: row.span.bytes) }
@@ -193,24 +194,24 @@ extension StateStore {
     }
 
     func aliases(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> [KeyAlias] {
-        try keyRows(KeyRow.alias.of(account), in: txn) { reader throws(DecodingFailure) in try reader.keyAlias() }
+        try keyRows(KeyRowKind.alias.rowKey(account), in: txn) { reader throws(DecodingFailure) in try reader.keyAlias() }
     }
 
     func grants(on key: KeyID, in txn: borrowing some Transaction & ~Copyable) throws -> [KeyGrant] {
-        try keyRows(KeyRow.grant.of(key), in: txn) { reader throws(DecodingFailure) in try reader.keyGrant() }
+        try keyRows(KeyRowKind.grant.rowKey(key), in: txn) { reader throws(DecodingFailure) in try reader.keyGrant() }
     }
 
-    /// Nil for the row of an alias or a grant.
+    /// Decodes the key stored in a row. Returns nil for an alias or grant row.
     package func key(inRow row: [UInt8], _ txn: borrowing ReadTransaction) throws -> KeyRecord? {
-        guard row.first == KeyRow.key.rawValue, let opened = try open(tables.keys, key: row.span.bytes, in: txn) else { return nil }
+        guard row.first == KeyRowKind.key.rawValue, let opened = try open(tables.keys, key: row.span.bytes, in: txn) else { return nil }
         return try decode(keyRow: opened) { reader throws(DecodingFailure) in try reader.keyRecord() }
     }
 
-    /// The key that an alias or a grant is for; nil for the row of a key.
+    /// Returns the key that an alias or grant row refers to, or nil for a key row.
     func key(namedByRow row: [UInt8], in txn: borrowing WriteTransaction) throws -> KeyID? {
-        guard row.first != KeyRow.key.rawValue, let opened = try open(tables.keys, key: row.span.bytes, in: txn) else { return nil }
+        guard row.first != KeyRowKind.key.rawValue, let opened = try open(tables.keys, key: row.span.bytes, in: txn) else { return nil }
         return try decode(keyRow: opened) { reader throws(DecodingFailure) in
-            row.first == KeyRow.alias.rawValue ? try reader.keyAlias().key : try reader.keyGrant().key
+            row.first == KeyRowKind.alias.rawValue ? try reader.keyAlias().key : try reader.keyGrant().key
         }
     }
 

@@ -2,9 +2,9 @@ import Keyring
 internal import Logging
 package import State
 
-/// Deletes the KMS keys whose window has ended, and gives new material to those whose rotation is due.
+/// Deletes KMS keys whose waiting period has ended, and rotates keys whose rotation is due.
 package struct KeySweeper: LeaderTask {
-    private static let pause = Duration.seconds(10)
+    private static let interval = Duration.seconds(10)
 
     private let logger: Logger
 
@@ -13,18 +13,19 @@ package struct KeySweeper: LeaderTask {
     package func run(with state: StateHandle) async {
         while !Task.isCancelled {
             do { try await sweep(with: state) } catch { logger.warning("KMS keys that are due cannot be read", metadata: ["error": "\(error)"]) }
-            await state.rest(Self.pause)
+            await state.sleep(Self.interval)
         }
     }
 
-    /// What is refused, because somebody has changed its account meanwhile, is looked at again in the next sweep.
+    /// A change that is rejected because its account changed concurrently is retried in the next sweep.
     func sweep(with state: StateHandle) async throws {
         let (store, now) = (state.store, state.now)
-        let held = try store.deletionHold(at: now)?.through
-        func isDue(_ key: KeyRecord) -> Bool { key.isDue(at: now) && held.map(key.isDeleted(by:)) != true }
+        let heldThrough = try store.deletionHold(at: now)?.through
+        func isDue(_ key: KeyRecord) -> Bool { key.isDue(at: now) && heldThrough.map(key.isDeletionDue(by:)) != true }
         for due in try store.keys(where: isDue) where !Task.isCancelled {
             guard let key = try store.key(.key(due.id)), isDue(key.record) else { continue }
-            // Read before new material is wrapped, so that the entry is retired no later than the key around that material.
+            // Read the key term before wrapping new material, so that the log entry is retired no later than the key
+            // that wraps the material.
             let term = store.keyring.currentTerm
             let changes = key.record.state == .enabled ? try key.record.rotated(at: now, onDemand: false, store.keyring) : [.destroy(due.id)]
             var mutation = state.mutation(.changeKeys(ChangeKeys(basis: key.basis, changes: changes)), in: due.id.account, at: now)
@@ -35,7 +36,7 @@ package struct KeySweeper: LeaderTask {
 }
 
 extension KeyRecord {
-    func isDeleted(by time: Timestamp) -> Bool { if case .pendingDeletion(let date) = state { date <= time } else { false } }
+    func isDeletionDue(by time: Timestamp) -> Bool { if case .pendingDeletion(let date) = state { date <= time } else { false } }
 
     /// As in AWS, the rotation of a disabled key waits until it is enabled.
     fileprivate func isDue(at now: Timestamp) -> Bool {

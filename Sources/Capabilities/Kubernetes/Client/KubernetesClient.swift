@@ -7,7 +7,7 @@ internal import Keyring
 internal import NIOCore
 internal import Telemetry
 
-/// Calls Kubernetes' API server as the pod's service account, about objects of the release's namespace.
+/// Calls the Kubernetes API server as the pod's service account, for objects in the release's namespace.
 struct KubernetesClient: Sendable {
     enum Kind: String {
         case claim = "persistentvolumeclaims"
@@ -21,9 +21,9 @@ struct KubernetesClient: Sendable {
 
     let plan: ChartPlan
 
-    /// The object as JSON; nil if there is none.
+    /// Returns the object as JSON, or nil if it does not exist.
     func get(_ kind: Kind, _ name: String) async throws -> SecretBytes? {
-        try await send(.get, "\(path(kind))/\(name)", ByteBuffer(), nilAt: 404)
+        try await send(.get, "\(path(kind))/\(name)", ByteBuffer(), nilOnStatus: 404)
     }
 
     func read<Object: Decodable>(_ type: Object.Type, _ kind: Kind, _ name: String) async throws -> Object {
@@ -31,18 +31,19 @@ struct KubernetesClient: Sendable {
         return try JSONDecoder().decode(type, from: json.withUnsafeBytes { Data($0) })
     }
 
-    /// Leaves an existing object of that name as it is.
-    func create(_ kind: Kind, _ object: ByteBuffer) async throws { _ = try await send(.post, path(kind), object, nilAt: 409) }
+    /// Creates the object, unless one with that name already exists.
+    func create(_ kind: Kind, _ object: ByteBuffer) async throws { _ = try await send(.post, path(kind), object, nilOnStatus: 409) }
 
     /// - Parameter patch: A JSON merge patch (RFC 7386).
     /// - Returns: False if the patch names a `resourceVersion`, and the object has changed since.
     func patch(_ kind: Kind, _ name: String, _ patch: some Encodable) async throws -> Bool {
-        try await send(.patch, "\(path(kind))/\(name)", ByteBuffer(bytes: try JSONEncoder().encode(patch)), nilAt: 409) != nil
+        try await send(.patch, "\(path(kind))/\(name)", ByteBuffer(bytes: try JSONEncoder().encode(patch)), nilOnStatus: 409) != nil
     }
 
-    /// The URL by which Kubernetes calls itself in the tokens of service accounts.
+    /// The issuer URL that Kubernetes puts in service account tokens.
     func issuer() throws -> String {
-        // The pod's own token may have several audiences, as on k3s and AKS, so it is not read as a web identity.
+        // The pod's own token may have several audiences, as on k3s and AKS, so it is not parsed as a full web identity
+        // token.
         guard let issuer = WebIdentityToken.issuer(of: try token()), issuer.hasPrefix("https://") else {
             throw ClientFailure("the tokens of this Kubernetes cannot serve as web identities: their issuer is not an https URL")
         }
@@ -53,11 +54,11 @@ struct KubernetesClient: Sendable {
         "\(kind == .statefulSet ? "/apis/apps/v1" : "/api/v1")/namespaces/\(plan.namespace)/\(kind.rawValue)"
     }
 
-    /// Read for each call: Kubernetes replaces it every few minutes.
+    /// Reads the token anew for each call, because Kubernetes replaces it every few minutes.
     private func token() throws -> String { try PrivateFile.readText(plan.credentials + "/token").revealed.trimmed }
 
-    private func send(_ method: Method, _ path: String, _ body: ByteBuffer, nilAt status: Int) async throws -> SecretBytes? {
-        let endpoint = try Given(text: plan.server, origin: Variables.kubernetes).read(APIEndpoint.read)
+    private func send(_ method: Method, _ path: String, _ body: ByteBuffer, nilOnStatus status: Int) async throws -> SecretBytes? {
+        let endpoint = try RawSetting(text: plan.server, origin: EnvironmentVariables.kubernetes).parse(APIEndpoint.parse)
         let headers = [
             ("host", endpoint.hostHeader), ("authorization", "Bearer \(try token())"), ("accept", "application/json"), ("user-agent", "conclave"),
             ("content-type", method == .patch ? "application/merge-patch+json" : "application/json"),
@@ -74,7 +75,7 @@ struct KubernetesClient: Sendable {
         await connection.close()
         if (200..<300).contains(answer.status) { return answer.body }
         if answer.status == status { return nil }
-        let said = try? JSONDecoder().decode(Status.self, from: answer.body.withUnsafeBytes { Data($0) })
-        throw ClientFailure("Kubernetes refuses to \(method.rawValue) \(path) with status \(answer.status)" + (said.map { ": \($0.message)" } ?? ""))
+        let errorBody = try? JSONDecoder().decode(Status.self, from: answer.body.withUnsafeBytes { Data($0) })
+        throw ClientFailure("Kubernetes refuses to \(method.rawValue) \(path) with status \(answer.status)" + (errorBody.map { ": \($0.message)" } ?? ""))
     }
 }

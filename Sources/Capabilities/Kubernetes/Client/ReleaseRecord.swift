@@ -1,13 +1,15 @@
-/// The ConfigMap `NAME-authority`, through which the bootstrap job and the pods agree whether there is a cluster.
+/// The ConfigMap `NAME-authority`, through which the bootstrap job and the pods agree on whether a cluster exists.
 ///
-/// The chart renders it empty, so neither an upgrade nor Argo CD resets it. Its absence proves nothing, since an uninstall deletes it and keeps
-/// the volumes. So a cluster is founded only on the word of every pod:
+/// The chart renders it empty, so neither an upgrade nor Argo CD resets it. Its absence proves nothing, since an
+/// uninstall deletes it but keeps the volumes. A cluster is therefore created only after every pod has confirmed that
+/// it has no data:
 ///
-/// 1. While there is no certificate, each pod whose volume is empty says so.
-/// 2. When all have, the job makes the keys and allows the founding.
-/// 3. The first pod founds the cluster. As its leader it writes the certificate, and erases 1 and 2 in the same change.
+/// 1. While there is no CA certificate, each pod with an empty volume reports that.
+/// 2. Once all pods have reported, the job creates the keys and allows cluster creation.
+/// 3. The first pod creates the cluster. As leader it writes the certificate and clears 1 and 2 in one update.
 ///
-/// No other pod gets data before step 3, and a pod with data says nothing in step 1. Each change is refused unless it is to the version that was read.
+/// No other pod gets data before step 3, and a pod with data never reports in step 1. Every update is conditional on
+/// the `resourceVersion` that was read.
 struct ReleaseRecord: Codable, Equatable, Sendable {
     struct Metadata: Codable, Equatable, Sendable {
         var resourceVersion: String
@@ -17,32 +19,33 @@ struct ReleaseRecord: Codable, Equatable, Sendable {
 
     private static let authorityKey = "ca.pem"
     private static let emptyPrefix = "conclave/empty-"
-    private static let foundingKey = "conclave/founding"
+    private static let creationAllowedKey = "conclave/founding"
     private static let stepPrefix = "conclave/step-"
 
     var metadata: Metadata
     var data: [String: String]?
 
-    /// The certificate of the cluster's authority; nil while no cluster is known.
+    /// The cluster's CA certificate; nil while no cluster is known.
     var authority: String? { data?[Self.authorityKey] }
-    var allowsFounding: Bool { authority == nil && annotation(Self.foundingKey) != nil }
+    var allowsClusterCreation: Bool { authority == nil && annotation(Self.creationAllowedKey) != nil }
 
-    func isEmpty(_ ordinal: Int) -> Bool { annotation(Self.emptyPrefix + "\(ordinal)") != nil }
+    func hasReportedEmptyVolume(_ ordinal: Int) -> Bool { annotation(Self.emptyPrefix + "\(ordinal)") != nil }
     /// The digest with which the step last ran.
     func digest(ofStep name: String) -> String? { annotation(Self.stepPrefix + name) }
 
     // MARK: Patches
 
-    func notingEmpty(_ ordinal: Int) -> ReleaseRecord { patch([Self.emptyPrefix + "\(ordinal)": "true"]) }
-    func allowingFounding() -> ReleaseRecord { patch([Self.foundingKey: "allowed"]) }
-    func noting(step name: String, digest: String?) -> ReleaseRecord { patch([Self.stepPrefix + name: digest]) }
+    func reportingEmptyVolume(_ ordinal: Int) -> ReleaseRecord { patch([Self.emptyPrefix + "\(ordinal)": "true"]) }
+    func allowingClusterCreation() -> ReleaseRecord { patch([Self.creationAllowedKey: "allowed"]) }
+    func recording(step name: String, digest: String?) -> ReleaseRecord { patch([Self.stepPrefix + name: digest]) }
 
-    /// For a new first node. A snapshot that is restored a second time has the same cluster id, and so the same digests.
-    func forgettingSteps() -> ReleaseRecord { patch(removals { $0.hasPrefix(Self.stepPrefix) }) }
+    /// Clears the step digests for a new first node. A snapshot that is restored a second time has the same cluster ID,
+    /// and so would match the old digests.
+    func clearingSteps() -> ReleaseRecord { patch(removals { $0.hasPrefix(Self.stepPrefix) }) }
 
-    /// Nil if the record says so already.
+    /// A patch that publishes the CA certificate and clears the bootstrap annotations; nil if nothing would change.
     func publishing(_ authority: String) -> ReleaseRecord? {
-        let outdated = removals { $0.hasPrefix(Self.emptyPrefix) || $0 == Self.foundingKey }
+        let outdated = removals { $0.hasPrefix(Self.emptyPrefix) || $0 == Self.creationAllowedKey }
         guard authority != self.authority || !outdated.isEmpty else { return nil }
         var patch = patch(outdated)
         patch.data = [Self.authorityKey: authority]
@@ -65,7 +68,7 @@ extension KubernetesClient {
 
     func record() async throws -> ReleaseRecord { try await read(ReleaseRecord.self, .configMap, recordName) }
 
-    /// - Returns: False if somebody else has changed the record first.
+    /// - Returns: False if the record was changed concurrently.
     @discardableResult
-    func change(_ patch: ReleaseRecord) async throws -> Bool { try await self.patch(.configMap, recordName, patch) }
+    func updateRecord(_ patch: ReleaseRecord) async throws -> Bool { try await self.patch(.configMap, recordName, patch) }
 }

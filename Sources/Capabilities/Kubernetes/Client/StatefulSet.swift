@@ -1,4 +1,4 @@
-/// What nodes read of their StatefulSet.
+/// The fields of their StatefulSet that nodes read.
 struct StatefulSet: Decodable, Sendable {
     struct Metadata: Decodable, Sendable { let annotations: [String: String]? }
     struct Template: Decodable, Sendable { let metadata: Metadata }
@@ -11,7 +11,8 @@ struct StatefulSet: Decodable, Sendable {
     let metadata: Metadata
     let spec: Spec
 
-    /// How many nodes the cluster shall have. Nil unless the chart has set `replicas`: `kubectl scale` stops pods, and removes no node.
+    /// The desired number of nodes. Nil unless `replicas` was set by the chart: `kubectl scale` only stops pods and
+    /// removes no node.
     var nodeCount: Int? { spec.replicas > 0 && metadata.annotations?["conclave/nodes"] == "\(spec.replicas)" ? spec.replicas : nil }
 
     /// The ``ChartPlan`` that new pods get.

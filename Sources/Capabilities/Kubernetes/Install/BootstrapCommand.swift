@@ -8,9 +8,10 @@ internal import JSON
 internal import Keyring
 internal import NIOCore
 
-/// `conclave kubernetes bootstrap`: the chart's job, which alone may create Secrets. It may not change or delete any. See ``ReleaseRecord``.
+/// `conclave kubernetes bootstrap`: the chart's job. Only this job may create Secrets, and it may not change or delete
+/// any. See ``ReleaseRecord``.
 struct BootstrapCommand: AsyncParsableCommand {
-    /// As in the chart's schema.
+    /// Must match the limit in the chart's schema.
     private static let nodesMax = 7
     private static let audience = "sts.amazonaws.com"
     private static let (keyIDName, secretName) = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")
@@ -51,47 +52,49 @@ struct BootstrapCommand: AsyncParsableCommand {
 
     func run() async throws {
         let kubernetes = KubernetesClient(plan: try ChartPlan.required())
-        InstallWait.endAtSignal()
-        let authority = try await InstallWait.until { try await provideCluster(kubernetes) }
+        InstallWait.exitOnSignal()
+        let authority = try await InstallWait.retry { try await ensureCluster(kubernetes) }
         FileHandles.print("The cluster exists. The ConfigMap \(kubernetes.recordName) has the certificate of its CA.\n")
         guard registerIssuer else { return }
-        FileHandles.print(try await InstallWait.until { try await register(kubernetes, authority: authority) } + "\n")
+        FileHandles.print(try await InstallWait.retry { try await register(kubernetes, authority: authority) } + "\n")
     }
 
     // MARK: Keys
 
-    /// - Returns: The certificate of the cluster's authority.
-    private func provideCluster(_ kubernetes: KubernetesClient) async throws -> String {
+    /// Makes one attempt to bootstrap the cluster, and throws until the cluster exists.
+    ///
+    /// - Returns: The cluster's CA certificate.
+    private func ensureCluster(_ kubernetes: KubernetesClient) async throws -> String {
         let record = try await kubernetes.record()
         let hasSealKey = try await kubernetes.get(.secret, sealSecret) != nil
-        let missingKey = InstallWait.NotYet("the Secret \(sealSecret) is missing; create it from your copy of the seal key")
+        let missingKey = InstallWait.NotReady("the Secret \(sealSecret) is missing; create it from your copy of the seal key")
         if let authority = record.authority {
             guard hasSealKey else { throw missingKey }
             return authority
         }
-        let silent = (0..<nodes).filter { !record.isEmpty($0) }.map { "\(kubernetes.plan.name)-\($0)" }
-        guard silent.isEmpty else {
+        let unreportedPods = (0..<nodes).filter { !record.hasReportedEmptyVolume($0) }.map { "\(kubernetes.plan.name)-\($0)" }
+        guard unreportedPods.isEmpty else {
             let advice = hasSealKey ? "" : "; if there is data, create the Secret \(sealSecret) from your copy of the seal key"
-            throw InstallWait.NotYet("no cluster answers yet, and \(silent.joined(separator: ", ")) did not report an empty volume\(advice)")
+            throw InstallWait.NotReady("no cluster answers yet, and \(unreportedPods.joined(separator: ", ")) did not report an empty volume\(advice)")
         }
         for claim in (nodes..<Self.nodesMax).map({ "data-\(kubernetes.plan.name)-\($0)" }) where try await kubernetes.get(.claim, claim) != nil {
-            throw InstallWait.NotYet("the claim \(claim) may hold data, and no pod has it; raise replicas, or delete the claim")
+            throw InstallWait.NotReady("the claim \(claim) may hold data, and no pod has it; raise replicas, or delete the claim")
         }
         if !hasSealKey {
             guard createSealKey else { throw missingKey }
             try await kubernetes.create(.secret, Self.secret(sealSecret, isImmutable: true, [("seal.key", SealKey.random().secret)]))
         }
         if createAdminKey, try await kubernetes.get(.secret, adminSecret) == nil {
-            // `operator init` gives the key its account.
+            // The account is a placeholder; `operator init` assigns the key's real account.
             let key = AccessKey.random(account: AccountNumber.random(), generation: 1)
             let id = SecretBytes(copying: Array(key.id.utf8).span.bytes)
             try await kubernetes.create(.secret, Self.secret(adminSecret, isImmutable: false, [(Self.keyIDName, id), (Self.secretName, key.secret)]))
         }
-        if !record.allowsFounding { try await kubernetes.change(record.allowingFounding()) }
-        throw InstallWait.NotYet("all volumes are empty, and \(kubernetes.plan.name)-0 is creating the cluster")
+        if !record.allowsClusterCreation { try await kubernetes.updateRecord(record.allowingClusterCreation()) }
+        throw InstallWait.NotReady("all volumes are empty, and \(kubernetes.plan.name)-0 is creating the cluster")
     }
 
-    /// It has no owner and no label of the release, so that neither Helm nor Argo CD deletes it.
+    /// Builds a Secret without an owner or release label, so that neither Helm nor Argo CD deletes it.
     private static func secret(_ name: String, isImmutable: Bool, _ data: [(key: String, value: SecretBytes)]) -> ByteBuffer {
         var json = JSONWriter()
         json.object { json in
@@ -113,7 +116,10 @@ struct BootstrapCommand: AsyncParsableCommand {
 
     // MARK: Web identities
 
-    /// - Returns: What came of it. An administrator may have locked the first key away, and that must not fail an upgrade.
+    /// Registers Kubernetes as an OpenID Connect provider. A missing or rejected key is not an error: an administrator
+    /// may have locked the initial key away, and that must not fail an upgrade.
+    ///
+    /// - Returns: A message that describes the outcome.
     private func register(_ kubernetes: KubernetesClient, authority: String) async throws -> String {
         let issuer = try kubernetes.issuer()
         guard let secret = try await kubernetes.get(.secret, adminSecret) else {
@@ -122,7 +128,7 @@ struct BootstrapCommand: AsyncParsableCommand {
         let data = try JSONReader.readSecret(secret.bytes)["data"]
         func value(_ name: String) throws -> SecretBytes {
             guard case .secret(let text)? = data?[name], let value = Base64.decode(text) else {
-                throw InstallWait.NotYet("the Secret \(adminSecret) has no key \(name); add it")
+                throw InstallWait.NotReady("the Secret \(adminSecret) has no key \(name); add it")
             }
             return value
         }

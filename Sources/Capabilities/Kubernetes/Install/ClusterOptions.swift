@@ -5,7 +5,7 @@ internal import Encodings
 internal import NIOCore
 internal import TLS
 
-/// How the bootstrap job and the test call the cluster.
+/// Connection options for the bootstrap job and the Helm test.
 struct ClusterOptions: ParsableArguments {
     @Option(help: "The URL of the nodes.")
     var endpointURL: String
@@ -18,7 +18,7 @@ struct ClusterOptions: ParsableArguments {
 
     /// - Parameter authority: The certificate of the cluster's own CA.
     func connect<Value>(authority: String?, _ body: (HTTPSConnection) async throws -> Value) async throws -> Value {
-        let endpoint = try Given(text: endpointURL, origin: "--endpoint-url").read(APIEndpoint.read)
+        let endpoint = try RawSetting(text: endpointURL, origin: "--endpoint-url").parse(APIEndpoint.parse)
         let context = try TLSContext.apiClient(trusting: try caFile.map { try TextFile.readPEM($0) } ?? authority)
         let connection = try await HTTPSConnection.open(endpoint, dialing: endpoint.address.host, context: context, answerTimeout: .seconds(20))
         do {

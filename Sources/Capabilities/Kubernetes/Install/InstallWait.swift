@@ -2,28 +2,30 @@ internal import CommandLine
 internal import Glibc
 internal import Processes
 
-/// How the containers of an install wait for each other. They never give up: Kubernetes would only start them again, and later each time.
+/// Retry loop in which the containers of an install wait for each other. They never give up, since Kubernetes would
+/// only restart them with a growing backoff.
 enum InstallWait {
-    /// Why an attempt must be repeated.
-    struct NotYet: Error, CustomStringConvertible {
+    /// The reason why an attempt must be retried.
+    struct NotReady: Error, CustomStringConvertible {
         let description: String
 
         init(_ description: String) { self.description = description }
     }
 
-    /// The first process of a container ignores SIGTERM unless it asks for the signal. Every step of an install can be cut short.
-    static func endAtSignal() {
+    /// Exits on a stop signal. A container's PID 1 ignores SIGTERM unless it installs a handler. Every install step is
+    /// safe to interrupt.
+    static func exitOnSignal() {
         let process = ProcessEvents()
         Task.detached { for await event in process.events where event == .stop { _exit(1) } }
     }
 
-    /// Repeats `attempt` each second until it throws nothing, and logs each new reason.
-    static func until<Value>(_ attempt: () async throws -> Value) async throws -> Value {
-        var said = ""
+    /// Retries `attempt` every second until it succeeds, and logs the error whenever it changes.
+    static func retry<Value>(_ attempt: () async throws -> Value) async throws -> Value {
+        var lastError = ""
         while true {
             do { return try await attempt() } catch {
-                if "\(error)" != said { FileHandles.say("waiting: \(error)") }
-                said = "\(error)"
+                if "\(error)" != lastError { FileHandles.printToStandardError("waiting: \(error)") }
+                lastError = "\(error)"
             }
             try await Task.sleep(for: .seconds(1))
         }

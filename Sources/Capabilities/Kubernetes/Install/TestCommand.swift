@@ -14,11 +14,11 @@ struct TestCommand: AsyncParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run() async throws {
-        guard let id = Variables.text("AWS_ACCESS_KEY_ID"), let secret = Variables.secret("AWS_SECRET_ACCESS_KEY") else {
+        guard let id = EnvironmentVariables.text("AWS_ACCESS_KEY_ID"), let secret = EnvironmentVariables.secret("AWS_SECRET_ACCESS_KEY") else {
             throw CommandFailure(description: "no access key: put AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY into the administrator's Secret")
         }
         let key = AccessCredentials(accessKeyID: id, secret: secret)
-        let (token, value) = (UUID().uuidString.lowercased(), SecretValue(isText: false, bytes: .random(count: 32)))
+        let (token, value) = (UUID().uuidString.lowercased(), FetchedSecretValue(isText: false, bytes: .random(count: 32)))
         let name = "conclave/helm-test-\(token)"
         try await cluster.connect(authority: nil) { connection in
             @discardableResult

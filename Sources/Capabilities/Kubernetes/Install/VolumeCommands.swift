@@ -5,8 +5,8 @@ internal import Operator
 
 /// `conclave kubernetes report`: a pod's first init container. See ``ReleaseRecord``.
 ///
-/// It is a container of its own because the kubelet refreshes a pod's mounts when a container ends. Otherwise the next one would wait a minute for
-/// the job's Secrets.
+/// It is a separate container because the kubelet refreshes a pod's mounts when a container exits. Otherwise the next
+/// container would wait a minute for the job's Secrets.
 struct ReportCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "report", abstract: "Report an empty volume, and wait until the pod can found a cluster or join one.",
@@ -14,15 +14,15 @@ struct ReportCommand: AsyncParsableCommand {
 
     func run() async throws {
         let plan = try ChartPlan.required()
-        // A node that has its data starts without the API server.
+        // A node that already has data can start without the API server.
         guard PodVolume(try DataDirectory(flag: nil)).isEmpty else { return }
         let (kubernetes, ordinal) = (KubernetesClient(plan: plan), try plan.ownOrdinal())
-        InstallWait.endAtSignal()
-        try await InstallWait.until {
+        InstallWait.exitOnSignal()
+        try await InstallWait.retry {
             let record = try await kubernetes.record()
-            if record.authority != nil || (ordinal == 0 && record.allowsFounding) { return }
-            if !record.isEmpty(ordinal) { try await kubernetes.change(record.notingEmpty(ordinal)) }
-            throw InstallWait.NotYet("this volume is empty, and no cluster answers yet; the log of the bootstrap job says more")
+            if record.authority != nil || (ordinal == 0 && record.allowsClusterCreation) { return }
+            if !record.hasReportedEmptyVolume(ordinal) { try await kubernetes.updateRecord(record.reportingEmptyVolume(ordinal)) }
+            throw InstallWait.NotReady("this volume is empty, and no cluster answers yet; the log of the bootstrap job says more")
         }
     }
 }
@@ -41,23 +41,23 @@ struct PrepareCommand: AsyncParsableCommand {
         let volume = PodVolume(try DataDirectory(flag: nil))
         guard volume.isEmpty else { return }
         let (kubernetes, ordinal) = (KubernetesClient(plan: plan), try plan.ownOrdinal())
-        InstallWait.endAtSignal()
-        let founds = try await InstallWait.until {
+        InstallWait.exitOnSignal()
+        let createsCluster = try await InstallWait.retry {
             try Self.checkIsMounted("seal-key-file")
-            if ordinal == 0, case let record = try await kubernetes.record(), record.allowsFounding {
-                guard try await kubernetes.change(record.forgettingSteps()) else { throw InstallWait.NotYet("\(kubernetes.recordName) has changed") }
+            if ordinal == 0, case let record = try await kubernetes.record(), record.allowsClusterCreation {
+                guard try await kubernetes.updateRecord(record.clearingSteps()) else { throw InstallWait.NotReady("\(kubernetes.recordName) has changed") }
                 return true
             }
             try Self.checkIsMounted("join-authority-file")
             return false
         }
-        guard founds else { return FileHandles.print("A cluster exists, so this pod joins it.\n") }
+        guard createsCluster else { return FileHandles.print("A cluster exists, so this pod joins it.\n") }
         try await volume.makeNode(by: command)
         FileHandles.print("This pod has the first node of the cluster.\n")
     }
 
     private static func checkIsMounted(_ setting: String) throws {
-        guard let file = Variables.text(Variables.name(of: setting)), access(file, F_OK) != 0 else { return }
-        throw InstallWait.NotYet("'\(file)' is not mounted yet; the log of the bootstrap job says more")
+        guard let file = EnvironmentVariables.text(EnvironmentVariables.name(of: setting)), access(file, F_OK) != 0 else { return }
+        throw InstallWait.NotReady("'\(file)' is not mounted yet; the log of the bootstrap job says more")
     }
 }

@@ -7,12 +7,12 @@ extension APIError.Code {
     static let versionNotFound = ssm("ParameterVersionNotFound")
 }
 
-/// AWS's sentences, letter for letter. None quotes a value.
+/// AWS's error messages, verbatim. None quotes a parameter value.
 extension APIError {
     private static let tierLink =
         " For more information, see https://docs.aws.amazon.com/systems-manager/latest/userguide/parameter-store-advanced-parameters.html"
 
-    static func invalid(_ sentence: String) -> APIError { APIError(.validation, sentence) }
+    static func invalid(_ message: String) -> APIError { APIError(.validation, message) }
 
     // MARK: Names
 
@@ -84,7 +84,7 @@ extension ParameterFailure: APIRefusal {
     var apiError: APIError { apiError(about: nil) }
 
     func apiError(about parameter: ParameterName?) -> APIError {
-        let name = parameter?.shown ?? "the parameter"
+        let name = parameter?.displayName ?? "the parameter"
         return switch self {
         case .notFound: APIError(.parameterNotFound, "Parameter \(name) not found.")
         case .alreadyExists:

@@ -1,7 +1,7 @@
 internal import API
 internal import JSON
 
-/// Final: it takes the versions, the labels and the tags along.
+/// Permanently deletes a parameter with its versions, labels and tags.
 enum DeleteParameter: Operation {
     static let name = "DeleteParameter"
     static let cost = CostClass.light
@@ -13,7 +13,7 @@ enum DeleteParameter: Operation {
         init(reading members: inout Members) { name = members.required("Name", ParameterShapes.name) }
     }
 
-    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try AskedParameter(input.name, .name).id(call)) }
+    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try RequestedParameter(input.name, .name).id(call)) }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
         try call.deleteParameters().map { deleted throws(APIError) in
@@ -23,7 +23,7 @@ enum DeleteParameter: Operation {
     }
 }
 
-/// All in one change. Names that are malformed or missing are listed apart.
+/// Deletes several parameters atomically. Malformed or missing names are listed separately.
 enum DeleteParameters: Operation {
     static let name = "DeleteParameters"
     static let cost = CostClass.light
@@ -34,7 +34,7 @@ enum DeleteParameters: Operation {
 
         init(reading members: inout Members) {
             let texts = Set(members.required("Names", ParameterShapes.names).prefix(ParameterCommand.countMax))
-            names = texts.sorted().map { ($0, try? AskedParameter($0, .name).name) }
+            names = texts.sorted().map { ($0, try? RequestedParameter($0, .name).name) }
         }
     }
 
@@ -54,7 +54,7 @@ enum DeleteParameters: Operation {
 }
 
 extension Call {
-    /// - Returns: Those of the call's parameters that existed.
+    /// - Returns: The names of the call's parameters that existed.
     fileprivate func deleteParameters() throws(APIError) -> Reply<[ParameterName?]> {
         try propose(.delete(parameters)).map { result throws(APIError) in
             guard case .success(.deleted(let types)?) = result else { throw .internalFailure }

@@ -7,14 +7,14 @@ internal import Policies
 internal import Secrets
 internal import State
 
-/// What GetParameter and GetParameters take as a name.
-private enum Wanted: Sendable {
-    case parameter(AskedParameter)
+/// A name passed to GetParameter or GetParameters: a parameter or a reference to a secret.
+private enum GetParameterTarget: Sendable {
+    case parameter(RequestedParameter)
     case secret(SecretParameter)
 
     enum Found {
-        case parameter(ShownParameter)
-        case secret(ShownSecret)
+        case parameter(ParameterOutput)
+        case secret(SecretParameterOutput)
 
         var capacityHint: Int {
             switch self {
@@ -32,39 +32,40 @@ private enum Wanted: Sendable {
     }
 
     init(_ text: String) throws(APIError) {
-        if let secret = SecretParameter(text) { self = .secret(secret) } else { self = .parameter(try AskedParameter(text, .withSelector)) }
+        if let secret = SecretParameter(text) { self = .secret(secret) } else { self = .parameter(try RequestedParameter(text, .withSelector)) }
     }
 
     func key(_ call: Call) -> ResourceKey? {
         switch self {
-        case .parameter(let asked): ResourceKey(account: call.account, name: asked.name.path)
+        case .parameter(let requested): ResourceKey(account: call.account, name: requested.name.path)
         case .secret(let secret): secret.key(call)
         }
     }
 
     func resource(_ call: Call) throws(APIError) -> Resource {
         switch self {
-        case .parameter(let asked): .parameter(try asked.id(call))
+        case .parameter(let requested): .parameter(try requested.id(call))
         case .secret(let secret): .identity(arn: secret.arn(call), shown: secret.arn(call))
         }
     }
 
-    /// - Parameter text: A plain name in it is answered with the blanks around it.
+    /// - Parameter text: The name as it was sent. If it is a plain name, the response echoes it with its surrounding
+    ///   spaces.
     func read(for action: Action, decrypts: Bool, by reader: ParameterReader, sentAs text: String? = nil) throws(APIError) -> Found {
         switch self {
         case .secret(let secret): return .secret(try secret.read(for: action, decrypts: decrypts, by: reader))
-        case .parameter(let asked):
-            let id = try asked.id(reader.call)
+        case .parameter(let requested):
+            let id = try requested.id(reader.call)
             let arn = id.arn(in: reader.call.services.scope)
             let version = try reader.query { txn in
                 guard let record = try reader.find(id, arn, for: action, in: txn),
-                    let version = try reader.call.store.version(try asked.version(in: record), of: record, in: txn)
+                    let version = try reader.call.store.version(try requested.version(in: record), of: record, in: txn)
                 else { throw APIError.parameterNotFound }
                 return version
             }
-            let value = try reader.open(version, of: arn, decrypts: decrypts)
-            let name = text.flatMap { $0.withoutOuterBlanks == asked.spelling ? $0 : nil } ?? asked.spelling
-            return .parameter(ShownParameter(name: name, arn: arn, selector: asked.selector, version: version, value: value))
+            let value = try reader.readValue(version, of: arn, decrypts: decrypts)
+            let name = text.flatMap { $0.trimmingSpaces == requested.spelling ? $0 : nil } ?? requested.spelling
+            return .parameter(ParameterOutput(name: name, arn: arn, selector: requested.selector, version: version, value: value))
         }
     }
 }
@@ -73,27 +74,27 @@ enum GetParameter: ReadOperation {
     static let name = "GetParameter"
 
     struct Input: InputStructure {
-        fileprivate let wanted: Result<Wanted, APIError>
+        fileprivate let target: Result<GetParameterTarget, APIError>
         let decrypts: Bool
 
         init(reading members: inout Members) {
             let name = members.required("Name", ParameterShapes.name)
-            wanted = Result { () throws(APIError) in try Wanted(name) }
+            target = Result { () throws(APIError) in try GetParameterTarget(name) }
             decrypts = members.flag("WithDecryption")
         }
     }
 
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
-        let wanted = try input.wanted.get()
-        guard case .parameter(let asked) = wanted, asked.name.begins(with: "aws"), asked.name.levelCount > 1 else { return try wanted.resource(call) }
-        guard asked.name.path.hasPrefix("/aws/service/") else { throw .reservedName(asked.name) }
+        let target = try input.target.get()
+        guard case .parameter(let requested) = target, requested.name.begins(with: "aws"), requested.name.levelCount > 1 else { return try target.resource(call) }
+        guard requested.name.path.hasPrefix("/aws/service/") else { throw .reservedName(requested.name) }
         throw APIError(.parameterNotFound, "Conclave has none of AWS's public parameters. Ask AWS for them.")
     }
 
-    static func key(of input: Input, _ call: Call) -> ResourceKey? { try? input.wanted.get().key(call) }
+    static func key(of input: Input, _ call: Call) -> ResourceKey? { try? input.target.get().key(call) }
 
     static func read(_ input: Input, _ call: Call, _ rights: CallerRights) throws(APIError) -> ByteBuffer {
-        let found = try input.wanted.get().read(for: .getParameter, decrypts: input.decrypts, by: ParameterReader(call, rights))
+        let found = try input.target.get().read(for: .getParameter, decrypts: input.decrypts, by: ParameterReader(call, rights))
         var json = JSONWriter(capacity: found.capacityHint)
         json.beginObject()
         json.name("Parameter")
@@ -103,25 +104,26 @@ enum GetParameter: ReadOperation {
     }
 }
 
-/// Names that are malformed or lead to nothing are listed apart. One that is refused fails the whole call.
+/// Reads several parameters. Malformed or missing names are listed separately, but one denied name fails the whole
+/// call.
 enum GetParameters: Operation {
     static let name = "GetParameters"
     static let cost = CostClass.light
     static let isReadOnly = true
-    static let decidesItself = true
+    static let isSelfAuthorizing = true
 
     struct Input: InputStructure {
-        fileprivate let names: [(text: String, wanted: Wanted?)]
+        fileprivate let names: [(text: String, wanted: GetParameterTarget?)]
         let decrypts: Bool
 
         init(reading members: inout Members) {
-            names = Set(members.required("Names", ParameterShapes.names).prefix(ParameterCommand.countMax)).sorted().map { ($0, try? Wanted($0)) }
+            names = Set(members.required("Names", ParameterShapes.names).prefix(ParameterCommand.countMax)).sorted().map { ($0, try? GetParameterTarget($0)) }
             decrypts = members.flag("WithDecryption")
         }
     }
 
     struct Output: OutputStructure {
-        fileprivate var found: [Wanted.Found] = []
+        fileprivate var found: [GetParameterTarget.Found] = []
         var invalid: [String] = []
 
         var capacityHint: Int { found.reduce(512) { $0 + $1.capacityHint } }
@@ -138,8 +140,8 @@ enum GetParameters: Operation {
         return ids.isEmpty ? resources.first ?? .any : .other(ParameterResource(ids))
     }
 
-    /// No name was well-formed, so nothing was decided.
-    static func needsNoRight(_ record: AuditFields) -> Bool { !record.has(.resource) }
+    /// If no name was well-formed, no permission was checked.
+    static func isUnprivileged(_ record: AuditFields) -> Bool { !record.has(.resource) }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         let keys = input.names.compactMap { $0.wanted?.key(call) }
@@ -156,9 +158,10 @@ enum GetParameters: Operation {
                 guard let wanted else { throw .parameterNotFound }
                 output.found.append(try wanted.read(for: .getParameters, decrypts: input.decrypts, by: reader, sentAs: text))
             } catch {
-                // Only an ARN of another region is invalid this late. A reference to a secret has other faults.
-                let isElsewhere = if case .parameter? = wanted { error.code == .validation } else { false }
-                guard error.code == .parameterNotFound || error.code == .versionNotFound || isElsewhere else { throw error }
+                // For a parameter, a validation error at this point can only mean an ARN of another region. For a
+                // secret reference it has other causes.
+                let isForeignARN = if case .parameter? = wanted { error.code == .validation } else { false }
+                guard error.code == .parameterNotFound || error.code == .versionNotFound || isForeignARN else { throw error }
                 output.invalid.append(text)
             }
         }

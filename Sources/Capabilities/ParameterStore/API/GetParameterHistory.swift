@@ -5,7 +5,7 @@ internal import NIOCore
 internal import Policies
 internal import State
 
-/// The versions that are kept, oldest first.
+/// Returns the retained versions of a parameter, oldest first.
 enum GetParameterHistory: ReadOperation {
     static let name = "GetParameterHistory"
 
@@ -24,16 +24,17 @@ enum GetParameterHistory: ReadOperation {
     }
 
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
-        .parameter(try AskedParameter(input.name, .nameOrARN).id(call))
+        .parameter(try RequestedParameter(input.name, .nameOrARN).id(call))
     }
     static func key(of input: Input, _ call: Call) -> ResourceKey? { call.parameters.first?.resource }
 
     static func read(_ input: Input, _ call: Call, _ rights: CallerRights) throws(APIError) -> ByteBuffer {
-        let (reader, id) = (ParameterReader(call, rights), try AskedParameter(input.name, .nameOrARN).id(call))
+        let (reader, id) = (ParameterReader(call, rights), try RequestedParameter(input.name, .nameOrARN).id(call))
         let arn = id.arn(in: call.services.scope)
         let (record, versions, scope) = try reader.query { txn in
             guard let record = try reader.find(id, arn, for: .getParameterHistory, in: txn) else { throw APIError.parameterNotFound }
-            // With the number, so that a token does not lead into a later parameter of the same name.
+            // The scope includes the parameter's number, so that a token is not valid for a later parameter with the
+            // same name.
             let scope = [arn, String(record.number)]
             let last = try call.cursor(in: input.token, scope).flatMap { Int64($0) } ?? 0
             var versions: [ParameterVersion] = []
@@ -42,14 +43,14 @@ enum GetParameterHistory: ReadOperation {
             }
             return (record, versions, scope)
         }
-        var opened: [(version: ParameterVersion, value: SecretBytes)] = []
-        for version in versions { opened.append((version, try reader.open(version, of: arn, decrypts: input.decrypts))) }
+        var entries: [(version: ParameterVersion, value: SecretBytes)] = []
+        for version in versions { entries.append((version, try reader.readValue(version, of: arn, decrypts: input.decrypts))) }
         let last = versions.last.flatMap { $0.number < record.current.number ? String($0.number) : nil }
 
-        var json = JSONWriter(capacity: opened.reduce(512) { $0 + 512 + $1.value.count })
+        var json = JSONWriter(capacity: entries.reduce(512) { $0 + 512 + $1.value.count })
         json.object { json in
             json.member("NextToken", ifAny: call.token(for: last, scope))
-            json.array("Parameters", opened) { json, entry in
+            json.array("Parameters", entries) { json, entry in
                 json.object {
                     $0.members(describing: entry.version, of: id.name)
                     $0.list("Labels", record.labels(of: entry.version.number))

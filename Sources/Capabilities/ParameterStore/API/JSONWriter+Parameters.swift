@@ -4,7 +4,7 @@ internal import JSON
 internal import State
 
 /// AWS's `Parameter`: one version with its value.
-struct ShownParameter: Sendable {
+struct ParameterOutput: Sendable {
     let name: String
     let arn: String
     let selector: String?
@@ -28,7 +28,7 @@ struct ShownParameter: Sendable {
 }
 
 extension JSONWriter {
-    /// The members that AWS's `ParameterMetadata` and `ParameterHistory` share.
+    /// Writes the members that AWS's `ParameterMetadata` and `ParameterHistory` share.
     mutating func members(describing version: ParameterVersion, of name: ParameterName) {
         member("AllowedPattern", ifAny: version.settings.allowedPattern)
         member("DataType", version.settings.dataType.name)
@@ -36,7 +36,7 @@ extension JSONWriter {
         member("KeyId", ifAny: version.settings.keyID)
         member("LastModifiedDate", version.createdAt)
         member("LastModifiedUser", version.author)
-        member("Name", name.shown)
+        member("Name", name.displayName)
         array("Policies", version.policies) { json, policy in
             json.object {
                 $0.member("PolicyStatus", policy.isFinished ? "Finished" : "Pending")
@@ -49,6 +49,6 @@ extension JSONWriter {
         member("Version", version.number)
     }
 
-    /// Also if it is empty.
+    /// Writes a string array, even if it is empty.
     mutating func list(_ name: StaticString, _ texts: [String]) { array(name, texts) { $0.string($1) } }
 }

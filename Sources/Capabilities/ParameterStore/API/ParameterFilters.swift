@@ -5,7 +5,7 @@ internal import State
 /// AWS's `ParameterStringFilter`.
 struct FilterInput: InputStructure {
     fileprivate static let values = StringListShape(count: 1...50, element: StringShape(1...1_024))
-    private static let keyPattern = Pattern("tag:.+|Name|Type|KeyId|Path|Label|Tier|DataType") { bytes in
+    private static let keyPattern = ShapePattern("tag:.+|Name|Type|KeyId|Path|Label|Tier|DataType") { bytes in
         ParameterFilters.Key(named: String(decoding: bytes, as: UTF8.self)) != nil
     }
 
@@ -13,8 +13,8 @@ struct FilterInput: InputStructure {
     let option: String?
     let values: [String]
 
-    /// For the scope of a token.
-    var texts: [String] { [key, option ?? "", String(values.count)] + values }
+    /// The filter's contents, which bind a page token to this filter.
+    var tokenScope: [String] { [key, option ?? "", String(values.count)] + values }
 }
 
 extension FilterInput {
@@ -25,8 +25,8 @@ extension FilterInput {
     }
 }
 
-/// AWS's `ParametersFilter`, which matches a name by its beginning.
-struct OldFilterInput: InputStructure {
+/// AWS's deprecated `ParametersFilter`, which matches names by prefix.
+struct LegacyFilterInput: InputStructure {
     let filter: FilterInput
 
     init(reading members: inout Members) {
@@ -35,7 +35,7 @@ struct OldFilterInput: InputStructure {
     }
 }
 
-/// The filters of a list. All must hold, each by any of its values.
+/// The filters of a list request. Every filter must match, and a filter matches if any of its values does.
 struct ParameterFilters: Sendable {
     enum Key: String {
         case path = "Path"
@@ -53,7 +53,7 @@ struct ParameterFilters: Sendable {
             self = key
         }
 
-        /// As AWS's error lists them: the default is the last one.
+        /// The valid options, in the order of AWS's error message. The last one is the default.
         fileprivate var options: [Option] {
             switch self {
             case .path: [.recursive, .oneLevel]
@@ -75,14 +75,15 @@ struct ParameterFilters: Sendable {
     private struct Filter {
         let key: Key
         let option: Option
-        /// Names have their first slash, paths their last one, and what a name contains is in lower case.
+        /// Normalized values: names have a leading slash, paths have a trailing slash, and `Contains` values are in
+        /// lower case.
         let values: [String]
         let tag: TagKey
     }
 
     private var filters: [Filter] = []
 
-    /// - Parameter keys: Those that the operation takes.
+    /// - Parameter keys: The filter keys that the operation accepts.
     init(_ inputs: [FilterInput], keys: [Key]) throws(APIError) {
         var seen: Set<String> = []
         for input in inputs {
@@ -106,15 +107,15 @@ struct ParameterFilters: Sendable {
             guard key == .tag || !input.values.isEmpty else {
                 throw APIError(.ssm("InvalidFilterValue"), "The following filter values are missing : null for filter key \(input.key).")
             }
-            let values = try input.values.map { value throws(APIError) in try Self.checked(value, key, option) }
+            let values = try input.values.map { value throws(APIError) in try Self.normalized(value, key, option) }
             filters.append(Filter(key: key, option: option, values: values, tag: TagKey(String(input.key.unicodeScalars.dropFirst(4)))))
         }
     }
 
-    private static func checked(_ value: String, _ key: Key, _ option: Option) throws(APIError) -> String {
+    private static func normalized(_ value: String, _ key: Key, _ option: Option) throws(APIError) -> String {
         switch key {
         case .name:
-            let name = value.withoutOuterBlanks
+            let name = value.trimmingSpaces
             return option == .contains ? name.lowercased() : name.hasPrefix("/") ? name : "/" + name
         case .path:
             guard let path = ParameterPath(value) else { throw .malformedPath }
@@ -131,8 +132,8 @@ struct ParameterFilters: Sendable {
         }
     }
 
-    /// The part of the account's parameters that need be looked at.
-    var range: ParameterWalk.Range {
+    /// The range of the account's parameters that has to be scanned.
+    var range: ParameterScan.Range {
         if let filter = filters.first(where: { $0.key == .name && $0.option != .contains }) {
             return filter.option == .equals ? .names(filter.values.compactMap { try? ParameterName($0) }) : .startingWith(filter.values)
         }
@@ -141,16 +142,17 @@ struct ParameterFilters: Sendable {
         return .startingWith(filter.values)
     }
 
-    /// About how many times as long a row takes with these filters.
+    /// The approximate factor by which these filters slow down the scan of a row.
     var cost: Int { 1 + filters.reduce(0) { $0 + 1 + $1.values.count } / 50 }
 
-    /// The version that the other filters are asked about: the newest, or the one with the first label that the parameter has.
+    /// The version that the other filters apply to: the newest or, with a label filter, the one with the first listed
+    /// label that the parameter has.
     func version(in record: ParameterRecord) -> Int64? {
         guard let filter = filters.first(where: { $0.key == .label }) else { return record.current.number }
         return filter.values.lazy.compactMap(record.version(labelled:)).first
     }
 
-    func admit(_ version: ParameterVersion, of record: ParameterRecord) -> Bool {
+    func matchesAll(_ version: ParameterVersion, of record: ParameterRecord) -> Bool {
         filters.allSatisfy { filter in
             func matches(_ text: String?) -> Bool {
                 guard let text = text?.utf8 else { return false }
@@ -159,7 +161,7 @@ struct ParameterFilters: Sendable {
             let name = record.id.name
             switch filter.key {
             case .name where filter.option == .contains:
-                let text = name.shown.lowercased()
+                let text = name.displayName.lowercased()
                 return filter.values.contains { !$0.utf8.contains(0) && text.withCString { [part = $0] in strstr($0, part) != nil } }
             case .name: return matches(name.path)
             case .path:

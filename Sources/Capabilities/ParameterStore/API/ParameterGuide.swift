@@ -4,8 +4,9 @@ internal import Operator
 internal import Policies
 internal import State
 
-/// Tells others what decides about a parameter: `conclave access explain`, and whoever shows findings.
-final class ParameterGuide: ResourceGuide, DescribedResources {
+/// Describes how access to parameters is authorized, for `conclave access explain` and for deciding who may see
+/// findings.
+final class ParameterGuide: ResourceExplainer, DescribedResources {
     let service = Service.parameterStore.name
     private let store: StateStore
 
@@ -13,37 +14,37 @@ final class ParameterGuide: ResourceGuide, DescribedResources {
 
     func everySecond() {}
 
-    /// That call shows all that a finding tells.
-    func right(toDescribe arn: String, _ call: Call) -> (action: String, resource: Resource)? {
+    /// DescribeParameters reveals everything that a finding does, so its permission is the one required.
+    func permission(toDescribe arn: String, _ call: Call) -> (action: String, resource: Resource)? {
         arn.hasPrefix(store.scope.parameterARN(account: call.account, "/")) ? ("ssm:\(DescribeParameters.name)", .any) : nil
     }
 
-    func resource(named text: String, for action: Action, of account: AccountID) throws -> GuidedResource {
+    func resource(named text: String, for action: Action, of account: AccountID) throws -> ResourceAccessDetails {
         guard action.name != "ssm:\(DescribeParameters.name)" else {
             throw OperatorError("\(action.name) concerns no parameter in particular: ask with --resource '*'")
         }
-        let (scope, start) = (store.scope, store.scope.parameterARN(account: account, "/"))
+        let (scope, arnPrefix) = (store.scope, store.scope.parameterARN(account: account, "/"))
         let given = String(text.trimmingPrefix("ssm:"))
-        let arn = given.hasPrefix("arn:") ? given : start + given.trimmingPrefix("/")
+        let arn = given.hasPrefix("arn:") ? given : arnPrefix + given.trimmingPrefix("/")
         guard let name = action == .getParametersByPath ? ResourceName(parameterPath: arn) : ResourceName(arn: arn) else {
             throw OperatorError("'\(text)' is neither the name nor the ARN of a parameter")
         }
-        var resource = GuidedResource(name: name, arn: arn, requestKeys: [.overwrite, .policies, .recursive])
-        guard arn.hasPrefix(start) else {
+        var resource = ResourceAccessDetails(name: name, arn: arn, requestKeys: [.overwrite, .policies, .recursive])
+        guard arn.hasPrefix(arnPrefix) else {
             resource.obstacle = (
                 "Parameters can only be reached from their own account and region.",
                 "Name a parameter of the account \(account) in the region \(scope.region)."
             )
             return resource
         }
-        let path = "/" + arn.dropFirst(start.count)
+        let path = "/" + arn.dropFirst(arnPrefix.count)
         if action == .getParametersByPath {
             resource.note = "The answer leaves out each parameter on which a policy denies this action, ssm:GetParameter or ssm:GetParameters."
         } else if let secret = SecretParameter(path) {
             resource.dependency = ("secretsmanager:GetSecretValue", secret.secretID)
         } else if let name = try? ParameterName(path), path.utf8.count <= ParameterName.byteCountMax {
             guard let record = try store.parameter(ParameterID(account: account, name: name)) else {
-                resource.note = "The account \(account) has no parameter '\(name.shown)' now. One of that name may have tags that change the answer."
+                resource.note = "The account \(account) has no parameter '\(name.displayName)' now. One of that name may have tags that change the answer."
                 return resource
             }
             resource.conditions = record.tags.condition(ofParameter:)
@@ -54,13 +55,13 @@ final class ParameterGuide: ResourceGuide, DescribedResources {
         return resource
     }
 
-    private func key(of version: ParameterVersion, _ arn: String, for action: Action) -> GuidedResource.Key? {
+    private func key(of version: ParameterVersion, _ arn: String, for action: Action) -> ResourceAccessDetails.Key? {
         guard let generation = version.value.generation else { return nil }
         let context = EncryptionContext(parameter: arn).pairs
         if [.getParameter, .getParameters, .getParameterHistory].contains(action) {
-            return GuidedResource.Key(name: generation.key.arn(in: store.scope), action: .decrypt, context: context, words: "the parameter's key")
+            return ResourceAccessDetails.Key(name: generation.key.arn(in: store.scope), action: .decrypt, context: context, displayName: "the parameter's key")
         }
         guard action.name == "ssm:\(PutParameter.name)", let name = version.settings.keyID else { return nil }
-        return GuidedResource.Key(name: name, action: version.settings.keyAction, context: context, words: "the parameter's key")
+        return ResourceAccessDetails.Key(name: name, action: version.settings.keyAction, context: context, displayName: "the parameter's key")
     }
 }

@@ -1,7 +1,7 @@
 internal import API
 internal import JSON
 
-/// Gives a version labels, and takes them from other versions.
+/// Attaches labels to a version, moving them from other versions if necessary.
 enum LabelParameterVersion: Operation {
     static let name = "LabelParameterVersion"
     static let cost = CostClass.light
@@ -20,14 +20,14 @@ enum LabelParameterVersion: Operation {
     }
 
     static func isValid(_ label: String) -> Bool {
-        label.utf8.allSatisfy(ParameterName.characters.contains) && label.utf8.first.map(AskedParameter.digits.contains) == false
+        label.utf8.allSatisfy(ParameterName.characters.contains) && label.utf8.first.map(RequestedParameter.digits.contains) == false
             && !["aws", "ssm"].contains(label.prefix(3).lowercased())
     }
 
-    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try AskedParameter(input.name, .name).id(call)) }
+    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try RequestedParameter(input.name, .name).id(call)) }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        let (id, labels) = (try AskedParameter(input.name, .name).id(call), input.labels.distinct)
+        let (id, labels) = (try RequestedParameter(input.name, .name).id(call), input.labels.distinct)
         return try call.propose(.label(id, version: input.version, labels.filter(isValid))).map { result throws(APIError) in
             guard case .labelled(let version, _, _)? = try result.mapError({ $0.apiError(about: id.name, sentAs: input.name) }).get() else {
                 throw .internalFailure
@@ -57,10 +57,10 @@ enum UnlabelParameterVersion: Operation {
         }
     }
 
-    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try AskedParameter(input.name, .name).id(call)) }
+    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try RequestedParameter(input.name, .name).id(call)) }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        let (id, labels) = (try AskedParameter(input.name, .name).id(call), input.labels.distinct)
+        let (id, labels) = (try RequestedParameter(input.name, .name).id(call), input.labels.distinct)
         let valid = labels.filter(LabelParameterVersion.isValid)
         return try call.propose(.unlabel(id, version: input.version, valid)).map { result throws(APIError) in
             guard case .unlabelled(let flags)? = try result.mapError({ $0.apiError(about: id.name, sentAs: input.name) }).get() else {
@@ -76,7 +76,7 @@ enum UnlabelParameterVersion: Operation {
 }
 
 extension [String] {
-    /// Each once, in their order.
+    /// The strings without duplicates, in their original order.
     fileprivate var distinct: [String] {
         var seen: Set<String> = []
         return filter { seen.insert($0).inserted }
@@ -85,6 +85,6 @@ extension [String] {
 
 extension ParameterFailure {
     fileprivate func apiError(about name: ParameterName, sentAs text: String) -> APIError {
-        self == .notFound ? APIError(.parameterNotFound, "Parameter \(text.withoutOuterBlanks) not found.") : apiError(about: name)
+        self == .notFound ? APIError(.parameterNotFound, "Parameter \(text.trimmingSpaces) not found.") : apiError(about: name)
     }
 }

@@ -4,11 +4,11 @@ internal import LMDB
 internal import NIOCore
 internal import State
 
-/// The parameters below a path, with their values.
+/// Returns the parameters under a path, with their values.
 enum GetParametersByPath: ReadOperation {
     static let name = "GetParametersByPath"
-    /// Most work for a page, in about microseconds: it is made on the event loop.
-    private static let effortMax = 1_000
+    /// The work budget for one page, roughly in microseconds. It is small because pages are built on the event loop.
+    private static let scanBudget = 1_000
 
     struct Input: InputStructure {
         let path: String
@@ -19,7 +19,7 @@ enum GetParametersByPath: ReadOperation {
         let token: String?
 
         init(reading members: inout Members) {
-            path = members.required("Path", ParameterShapes.name).withoutOuterBlanks
+            path = members.required("Path", ParameterShapes.name).trimmingSpaces
             isRecursive = members.flag("Recursive")
             filters = members.optional("ParameterFilters", StructureListShape(FilterInput.self)) ?? []
             decrypts = members.flag("WithDecryption")
@@ -42,50 +42,50 @@ enum GetParametersByPath: ReadOperation {
         try reader.requireListing(of: input.path, isRecursive: input.isRecursive)
         // AWS accepts filters on tags here, and ignores them.
         let filters = try ParameterFilters(input.filters.filter { ParameterFilters.Key(named: $0.key) != .tag }, keys: [.type, .keyID, .label])
-        let scope = [path.prefix, String(input.isRecursive)] + input.filters.flatMap(\.texts)
-        var walk = ParameterWalk(of: call.account, after: try call.cursor(in: input.token, scope), effortMax: effortMax, in: call.store)
+        let scope = [path.prefix, String(input.isRecursive)] + input.filters.flatMap(\.tokenScope)
+        var walk = ParameterScan(of: call.account, after: try call.cursor(in: input.token, scope), budget: scanBudget, in: call.store)
         let (found, cursor) = try reader.query { txn in
             try walk.page(of: input.isRecursive ? .startingWith([path.prefix]) : .oneLevel(path), limit: input.limit, in: txn) {
                 record -> (id: ParameterID, version: ParameterVersion)? in
                 guard path.contains(record.id.name, isRecursive: input.isRecursive), let number = filters.version(in: record),
-                    let version = try call.store.version(number, of: record, in: txn), filters.admit(version, of: record),
+                    let version = try call.store.version(number, of: record, in: txn), filters.matchesAll(version, of: record),
                     try !reader.isWithheld(record.id, tags: record.tags, isRecursive: input.isRecursive)
                 else { return nil }
                 return (record.id, version)
             }
         }
-        var shown: [ShownParameter] = []
+        var outputs: [ParameterOutput] = []
         for (id, version) in found {
             let arn = id.arn(in: call.services.scope)
-            let value = try reader.open(version, of: arn, decrypts: input.decrypts)
-            shown.append(ShownParameter(name: id.name.shown, arn: arn, selector: nil, version: version, value: value))
+            let value = try reader.readValue(version, of: arn, decrypts: input.decrypts)
+            outputs.append(ParameterOutput(name: id.name.displayName, arn: arn, selector: nil, version: version, value: value))
         }
-        var json = JSONWriter(capacity: shown.reduce(1_024) { $0 + $1.capacityHint })
+        var json = JSONWriter(capacity: outputs.reduce(1_024) { $0 + $1.capacityHint })
         json.object { json in
             json.member("NextToken", ifAny: call.token(for: cursor, scope))
-            json.array("Parameters", shown) { $1.write(to: &$0) }
+            json.array("Parameters", outputs) { $1.write(to: &$0) }
         }
         return json.finish()
     }
 }
 
-/// The account's parameters without their values. As in AWS, the right to it shows every name.
+/// Lists the account's parameters without their values. As in AWS, permission for this call reveals every name.
 enum DescribeParameters: Operation {
     static let name = "DescribeParameters"
     static let cost = CostClass.query
     static let isReadOnly = true
-    /// Most work for a page, in about microseconds.
-    private static let effortMax = 20_000
+    /// The work budget for one page, roughly in microseconds.
+    private static let scanBudget = 20_000
 
     struct Input: InputStructure {
         let filters: [FilterInput]
-        let oldFilters: [FilterInput]
+        let legacyFilters: [FilterInput]
         let limit: Int
         let token: String?
         let wantsShared: Bool
 
         init(reading members: inout Members) {
-            oldFilters = members.optional("Filters", StructureListShape(OldFilterInput.self))?.map(\.filter) ?? []
+            legacyFilters = members.optional("Filters", StructureListShape(LegacyFilterInput.self))?.map(\.filter) ?? []
             filters = members.optional("ParameterFilters", StructureListShape(FilterInput.self)) ?? []
             limit = Int(members.optional("MaxResults", IntegerShape(range: 1...50)) ?? 10)
             token = members.optional("NextToken", ParameterShapes.token)
@@ -96,18 +96,18 @@ enum DescribeParameters: Operation {
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        guard input.filters.isEmpty || input.oldFilters.isEmpty else {
+        guard input.filters.isEmpty || input.legacyFilters.isEmpty else {
             throw .invalid("You can use either Filters or ParameterFilters in a single request.")
         }
-        let given = input.filters + input.oldFilters
-        let (filters, scope) = (try ParameterFilters(given, keys: [.path, .name, .type, .keyID, .tier, .dataType, .tag]), given.flatMap(\.texts))
+        let given = input.filters + input.legacyFilters
+        let (filters, scope) = (try ParameterFilters(given, keys: [.path, .name, .type, .keyID, .tier, .dataType, .tag]), given.flatMap(\.tokenScope))
         let (account, last) = (call.account, try call.cursor(in: input.token, scope))
-        // No account shares parameters with another.
+        // Parameters cannot be shared between accounts, so the list of shared ones is empty.
         let range = input.wantsShared ? .names([]) : filters.range
-        return try call.readAtLength { store in
-            var walk = ParameterWalk(of: account, after: last, effortMax: effortMax / filters.cost, in: store)
+        return try call.readOffloaded { store in
+            var walk = ParameterScan(of: account, after: last, budget: scanBudget / filters.cost, in: store)
             return try store.environment.read { txn in
-                try walk.page(of: range, limit: input.limit, in: txn) { filters.admit($0.current, of: $0) ? $0 : nil }
+                try walk.page(of: range, limit: input.limit, in: txn) { filters.matchesAll($0.current, of: $0) ? $0 : nil }
             }
         }.map { records, cursor in
             PlainOutput { json in

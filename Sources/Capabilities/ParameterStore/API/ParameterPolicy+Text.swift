@@ -6,7 +6,8 @@ internal import State
 
 /// Policies as JSON: `{"Type":"Expiration","Version":"1.0","Attributes":{"Timestamp":"2030-12-31T00:00:00Z"}}`.
 extension ParameterPolicy {
-    /// The audit trail has it too, so it follows the rules of ``FeatureLevel``.
+    /// The policy as JSON. The audit trail records this text too, so changes to it follow the rules of
+    /// ``FeatureLevel``.
     var text: String {
         JSONWriter.text { json in
             json.member("Type", rule.typeName)
@@ -25,8 +26,8 @@ extension ParameterPolicy {
         }
     }
 
-    /// Reads the member `Policies`. `[]` and `[{}]` are no policies.
-    static func list(_ text: String, now: Timestamp) throws(APIError) -> [ParameterPolicy] {
+    /// Parses the `Policies` member. `[]` and `[{}]` mean no policies.
+    static func parseList(_ text: String, now: Timestamp) throws(APIError) -> [ParameterPolicy] {
         guard case .array(let entries)? = try? JSONReader.read(text.utf8.span.bytes) else {
             throw .invalid("Invalid policies input: Policies must be a JSON array.")
         }
@@ -50,7 +51,7 @@ extension ParameterPolicy {
 
     private static func rule(_ entry: JSONValue, now: Timestamp) throws(APIError) -> Rule {
         let type = entry["Type"]?.text ?? "null"
-        func invalid(_ sentence: String) -> APIError { APIError(.ssm("InvalidPolicyAttributeException"), sentence) }
+        func invalid(_ message: String) -> APIError { APIError(.ssm("InvalidPolicyAttributeException"), message) }
         func attributes(_ names: String...) throws(APIError) -> JSONValue {
             guard entry["Version"]?.text == "1.0" else { throw invalid("The Version of the policy \(type) must be \"1.0\".") }
             guard let all = entry["Attributes"], case .object(let members) = all, members.map(\.name).sorted() == names.sorted() else {
@@ -73,7 +74,7 @@ extension ParameterPolicy {
             guard let text = try attributes("Timestamp")["Timestamp"]?.text, text.contains("T"), let time = PolicyDate.milliseconds(text) else {
                 throw invalid("The attribute Timestamp of the policy Expiration must be a time like 2030-12-31T12:00:00Z.")
             }
-            // A slip in the year must not delete a parameter with all its versions.
+            // A typo in the year must not delete a parameter with all its versions.
             guard time > now.millisecondsSince1970 else { throw invalid("The attribute Timestamp of the policy Expiration must be in the future.") }
             return .expiration(Timestamp(millisecondsSince1970: time))
         case "ExpirationNotification": return .expirationNotification(before: try period("Before"))

@@ -7,55 +7,58 @@ internal import Policies
 internal import State
 internal import Synchronization
 
-/// The parameters that a call names, whether they exist or not. Reads decide by the rows that they answer from; this is how writes are decided.
+/// The parameters that a call names, whether or not they exist. This type authorizes writes; reads are authorized
+/// against the rows that they return.
 final class ParameterResource: CapabilityResource {
     let ids: [ParameterID]
-    /// Of the first one, which ``describe(_:_:input:)`` is about.
+    /// The tags of the first parameter, which is the one that ``describe(_:_:input:)`` describes.
     private let tags: [Tag]
-    private let wasAskedForTags = Atomic(false)
+    private let didPolicyReadTags = Atomic(false)
 
     init(_ ids: [ParameterID], tags: [Tag] = []) { (self.ids, self.tags) = (ids, tags) }
 
-    /// A parameter has no policy of its own, and ``AskedParameter/id(_:)`` refuses those of other accounts.
-    func limitsRoot(_ call: Call) -> Bool { false }
+    /// A parameter has no resource policy, and ``RequestedParameter/id(_:)`` rejects parameters of other accounts.
+    func canRestrictRoot(_ call: Call) -> Bool { false }
     func isLockoutExemption(_ action: Action, of principal: Principal, _ name: ResourceName) -> Bool { false }
     func isOutdated(by error: APIError) -> Bool { false }
 
-    /// Decides as if the parameters did not exist. Only if a policy asks for their tags, it reads them and decides again.
-    func authorize(_ claim: Claim, _ rights: CallerRights, _ call: Call) throws(APIError) -> Reply<Call> {
+    /// Authorizes as if the parameters did not exist. Only if a policy tests their tags does it read them and evaluate
+    /// again.
+    func authorize(_ claim: AccessRequirement, _ rights: CallerRights, _ call: Call) throws(APIError) -> Reply<Call> {
         @Sendable func refusal(of resource: ParameterResource) -> APIError? {
             do throws(APIError) { try claim.require(of: rights, on: .other(resource), call) } catch { return error }
             return nil
         }
         let probes = ids.map { ParameterResource([$0]) }
         let refusals = probes.map(refusal)
-        guard probes.contains(where: { $0.wasAskedForTags.load(ordering: .relaxed) }) else {
+        guard probes.contains(where: { $0.didPolicyReadTags.load(ordering: .relaxed) }) else {
             for case let refusal? in refusals { throw refusal }
             return .now(call)
         }
         let settled = claim.isOptimistic ? .now(call) : try call.whenVisible(ids.map(\.resource))
         return try settled.map { [ids] _ throws(APIError) in
-            let lists = try call.store.ask { store in try ids.map { try store.parameter($0)?.tags ?? [] } }
-            for (place, id) in ids.enumerated() {
-                // Whoever would be refused if there were no such parameter hears the words for that.
-                if let error = refusal(of: ParameterResource([id], tags: lists[place])) { throw refusals[place] ?? error }
+            let tagLists = try call.store.runQuery { store in try ids.map { try store.parameter($0)?.tags ?? [] } }
+            for (index, id) in ids.enumerated() {
+                // A caller that would also be denied for a missing parameter gets that error, so the message does not
+                // reveal that the parameter exists.
+                if let error = refusal(of: ParameterResource([id], tags: tagLists[index])) { throw refusals[index] ?? error }
             }
             var call = call
-            call.state.permit?.protection = Digest(tagsOfParameters: lists)
+            call.state.permit?.resourceFingerprint = Digest(tagsOfParameters: tagLists)
             return call
         }
     }
 
     func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError) -> ResourceDescription {
         guard let arn = ids.first?.arn(in: call.services.scope) else { throw .internalFailure }
-        return ResourceDescription(name: ResourceName(arn: arn), shown: arn) { [self] key in
+        return ResourceDescription(name: ResourceName(arn: arn), displayName: arn) { [self] key in
             guard key.parameterTag != nil else { return input(key) }
-            wasAskedForTags.store(true, ordering: .relaxed)
+            didPolicyReadTags.store(true, ordering: .relaxed)
             return tags.condition(ofParameter: key)
         }
     }
 
-    /// Unless the call's work has named them already.
+    /// Adds the parameters to the audit record, unless the operation has already done so.
     func record(in fields: inout AuditFields, scope: ARNScope, lookingInto store: StateStore?) {
         guard !fields.has(.resource) else { return }
         for id in ids { fields.add(.resource, id.arn(in: scope)) }
@@ -80,7 +83,7 @@ extension ConditionKey {
     static let policies = ConditionKey("ssm:Policies")
     static let recursive = ConditionKey("ssm:Recursive")
 
-    /// The tag that `aws:ResourceTag/...` or `ssm:resourceTag/...` asks for, in lower case.
+    /// The lower-case tag key in an `aws:ResourceTag/...` or `ssm:resourceTag/...` condition key.
     fileprivate var parameterTag: Substring? {
         switch self {
         case .resourceTag(let name): name[...]

@@ -17,7 +17,7 @@ extension Service {
             """), secretMembers: ["Value"], components: secretComponents, quotesWholeValues: true)
 }
 
-/// The shapes of SSM's model.
+/// Input constraints from the SSM API model.
 enum ParameterShapes {
     static let name = StringShape(1...2_048)
     static let names = StringListShape(count: 1...ParameterCommand.countMax, element: name)

@@ -8,7 +8,8 @@ internal import State
 
 /// SSM's `Tag`.
 struct ParameterTagInput: InputStructure {
-    /// The request's reader takes every member `Value` for a secret, that of a tag too.
+    /// The request parser treats every member named `Value` as a secret, including a tag's, so this shape converts it
+    /// back to a string.
     private struct ValueShape: Shape {
         var placeholder: String { "" }
 
@@ -20,7 +21,7 @@ struct ParameterTagInput: InputStructure {
 
     static let list = StructureListShape(Self.self, count: 0...1_000)
     static let key = StringShape(1...128, pattern: pattern)
-    private static let pattern = Pattern(#"^([\p{L}\p{Z}\p{N}_.:/=+\-@]*)$"#) { bytes in
+    private static let pattern = ShapePattern(#"^([\p{L}\p{Z}\p{N}_.:/=+\-@]*)$"#) { bytes in
         String(decoding: bytes, as: UTF8.self).unicodeScalars.allSatisfy { scalar in
             switch scalar.properties.generalCategory {
             case .uppercaseLetter, .lowercaseLetter, .titlecaseLetter, .modifierLetter, .otherLetter, .spaceSeparator, .lineSeparator,
@@ -37,14 +38,15 @@ struct ParameterTagInput: InputStructure {
 }
 
 extension [ParameterTagInput] {
-    /// A key that is given twice keeps its last value. A longer list than a parameter can have is cut behind its first tag too many.
+    /// The tags to store. A repeated key keeps its last value. A list that exceeds the limit is cut after the first
+    /// excess tag.
     private var effective: [Tag] {
         var tags: [Tag] = []
         for input in self where tags.count <= ParameterRecord.tagsMax { tags = tags.setting([input.tag]) }
         return tags
     }
 
-    /// Policies are asked about the tags that will be stored.
+    /// Policies are evaluated against the tags that will be stored.
     func condition(_ key: ConditionKey) -> ContextValue? {
         switch key {
         case .known(.tagKeys), .requestTag: effective.map { TagInput(key: $0.key.rawValue, value: $0.value) }.condition(key)
@@ -52,7 +54,7 @@ extension [ParameterTagInput] {
         }
     }
 
-    func checked() throws(APIError) -> [Tag] {
+    func validated() throws(APIError) -> [Tag] {
         let tags = effective
         try refuseSystemTags(tags.map(\.key.rawValue))
         guard tags.count <= ParameterRecord.tagsMax else { throw ParameterFailure.tooManyTags.apiError }
@@ -66,7 +68,7 @@ private func refuseSystemTags(_ keys: [String]) throws(APIError) {
     }
 }
 
-/// What the three calls for tags are about.
+/// The resource that the three tagging operations act on.
 struct TaggedResource: InputStructure {
     private static let types = StringShape(oneOf: [
         "Document", "ManagedInstance", "MaintenanceWindow", "Parameter", "PatchBaseline", "OpsItem", "OpsMetadata", "Automation", "Association",
@@ -82,11 +84,11 @@ struct TaggedResource: InputStructure {
     }
 
     func id(_ call: Call) throws(APIError) -> ParameterID {
-        // What is left of an ARN after `parameter/` lacks the first slash.
+        // A name taken from an ARN after `parameter/` has no leading slash, so also try it with one.
         guard type == "Parameter", ParameterShapes.name.isSatisfied(by: text),
-            let asked = (try? AskedParameter(text, .nameOrARN)) ?? (try? AskedParameter("/" + text, .name))
+            let requested = (try? RequestedParameter(text, .nameOrARN)) ?? (try? RequestedParameter("/" + text, .name))
         else { throw .invalidResourceID }
-        return try asked.id(call)
+        return try requested.id(call)
     }
 }
 
@@ -109,7 +111,7 @@ enum AddTagsToResource: Operation {
     static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { input.tags.condition(key) }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
-        let tags = try input.tags.checked()
+        let tags = try input.tags.validated()
         call.record(tags: tags)
         return try call.retag(.tag(try input.resource.id(call), tags))
     }
@@ -154,7 +156,8 @@ enum ListTagsForResource: ReadOperation {
 }
 
 extension Call {
-    /// Tags decide about access, and the record's parameters leave out every member `Value`.
+    /// Audits the tags explicitly: they affect access, and the audited request parameters omit every member named
+    /// `Value`.
     func record(tags: [Tag]) { for tag in tags { state.audit?.add { $0.add(.detail, "tag=\(tag.key)=\(tag.value)") } } }
 
     fileprivate func retag(_ command: ParameterCommand) throws(APIError) -> Reply<NoOutput> {

@@ -10,12 +10,12 @@ internal import Policies
 internal import Secrets
 internal import State
 
-/// Creates a parameter, or gives it a new version.
+/// Creates a parameter or adds a new version to it.
 enum PutParameter: Operation {
     static let name = "PutParameter"
     static let cost = CostClass.query
     static let isOneProposal = true
-    /// How often a write is made anew because others change the parameter's settings meanwhile.
+    /// Maximum attempts during concurrent changes to the parameter's settings.
     private static let attemptsMax = 8
 
     struct Input: InputStructure {
@@ -24,7 +24,7 @@ enum PutParameter: Operation {
         private static let type = StringShape(oneOf: ["SecureString", "StringList", "String"])
         private static let tier = StringShape(oneOf: ["Standard", "Advanced", "Intelligent-Tiering"])
         private static let keyID = StringShape(
-            1...256, pattern: Pattern("^([a-zA-Z0-9:/_-]+)$", of: CharacterSet128(CharacterSet128.alphanumerics + ":/_-")))
+            1...256, pattern: ShapePattern("^([a-zA-Z0-9:/_-]+)$", of: CharacterSet128(CharacterSet128.alphanumerics + ":/_-")))
 
         let name: String
         let description: String?
@@ -64,7 +64,7 @@ enum PutParameter: Operation {
     }
 
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try ParameterID(new: input.name, call)) }
-    static func alsoNeeds(_ input: Input, _ call: Call) -> [Right] { input.tags.isEmpty ? [] : [Right("ssm:AddTagsToResource")] }
+    static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] { input.tags.isEmpty ? [] : [RequiredPermission("ssm:AddTagsToResource")] }
 
     static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? {
         switch key {
@@ -74,30 +74,31 @@ enum PutParameter: Operation {
         }
     }
 
-    /// The first try goes by this node's state as it is, for `apply` tells if that is old. Only a refusal waits for the newest state.
+    /// The first attempt uses this node's state without a read barrier, since `apply` detects if that state was stale.
+    /// Only a failed attempt waits for the latest state.
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         guard let id = call.parameters.first else { throw .internalFailure }
         let request = try PutRequest(input, id, now: call.now)
         call.record(tags: request.tags)
-        return try attempt(request, call, left: attemptsMax)
+        return try attempt(request, call, attemptsLeft: attemptsMax)
     }
 
-    private static func attempt(_ request: PutRequest, _ call: Call, left: Int) throws(APIError) -> Reply<Output> {
-        let isCurrent = left < attemptsMax || call.state.isCurrent && call.services.state.applier.isEverythingVisible
-        @Sendable func again() throws(APIError) -> Reply<Output> {
-            // Intelligent-Tiering goes by the account's counts, which all its parameters change.
+    private static func attempt(_ request: PutRequest, _ call: Call, attemptsLeft: Int) throws(APIError) -> Reply<Output> {
+        let isCurrent = attemptsLeft < attemptsMax || call.state.isCurrent && call.services.state.applier.isEverythingVisible
+        @Sendable func retry() throws(APIError) -> Reply<Output> {
+            // Intelligent-Tiering depends on the account's counts, which a write to any of its parameters can change.
             let settled =
                 if request.tier == .intelligent { try call.current().flatMap { call throws(APIError) in try call.read { _ in call } } } else {
                     try call.whenVisible([request.id.resource])
                 }
             return try settled.flatMap { call throws(APIError) in
-                try attempt(request, call, left: left - 1)
+                try attempt(request, call, attemptsLeft: attemptsLeft - 1)
             }
         }
-        // No permit covers the check for a Deny of deletion, so that check needs the newest state.
-        guard isCurrent || !request.setsExpiration else { return try again() }
+        // The permit does not cover the check for a Deny on deletion, so that check needs the latest state.
+        guard isCurrent || !request.setsExpiration else { return try retry() }
         return try Reply.result { () throws(APIError) in try prepare(request, call) }.flatMap { prepared throws(APIError) in
-            guard isCurrent || (try? prepared.get()) != nil else { return try again() }
+            guard isCurrent || (try? prepared.get()) != nil else { return try retry() }
             let (put, key) = try prepared.get()
             return try call.propose(.put(put), by: call.state.relying(on: key)).flatMap { result throws(APIError) in
                 switch result {
@@ -107,33 +108,34 @@ enum PutParameter: Operation {
                     return .now(Output(version: version, tier: put.settings.tier))
                 case .failure(let failure):
                     let isOutdated = failure == .outdated || failure == .tierIsFull(.standard) && request.tier == .intelligent
-                    guard isOutdated, left > 1 else { throw failure.apiError(about: request.id.name) }
-                    return try again()
+                    guard isOutdated, attemptsLeft > 1 else { throw failure.apiError(about: request.id.name) }
+                    return try retry()
                 }
             }
         }
     }
 
-    /// Checks the value against the settings that it will have, and encrypts it.
+    /// Validates the value against its new settings, and encrypts it.
     private static func prepare(_ request: PutRequest, _ call: Call) throws(APIError) -> Reply<(ParameterCommand.Put, LoadedKey?)> {
         let rights = try call.services.authorizer.rights(of: call)
-        let (found, counts) = try call.store.ask { store in
+        let (found, counts) = try call.store.runQuery { store in
             try store.environment.read { txn in
                 let counts = request.tier == .intelligent ? try store.parameterCounts(of: call.account, in: txn) : ParameterCounts()
                 return (try store.parameter(request.id, in: txn), counts)
             }
         }
-        // A refusal would tell of a parameter with other tags than those by which the call was allowed.
-        if let known = call.state.permit?.protection, known != Digest(tagsOfParameters: [found?.tags ?? []]) { throw .accessChanged }
-        let former = found?.current.settings
-        let settings = try request.settings(after: former, counts)
+        // The tags changed after the call was authorized. An error from here on could reveal a parameter that the
+        // caller may no longer access.
+        if let known = call.state.permit?.resourceFingerprint, known != Digest(tagsOfParameters: [found?.tags ?? []]) { throw .accessChanged }
+        let previous = found?.current.settings
+        let settings = try request.settings(after: previous, counts)
         if request.setsExpiration { try requireNoDenyOfDeletion(request.id, tags: found?.tags ?? request.tags, rights, call) }
-        let isSameList = settings.type == .stringList && former?.type == .stringList && former?.allowedPattern == settings.allowedPattern
+        let isSameList = settings.type == .stringList && previous?.type == .stringList && previous?.allowedPattern == settings.allowedPattern
         @Sendable func check() throws {
             let list = isSameList ? try found?.current.plaintext(of: request.id.arn(in: call.services.scope), under: nil, call.store.keyring) : nil
-            try settings.check(request.input.value, formerList: list)
+            try settings.check(request.input.value, previousList: list)
         }
-        let checked = settings.checksValue ? try call.offload(check) : .now(())
+        let checked = settings.needsValueCheck ? try call.offload(check) : .now(())
         return try checked.map { _ throws(APIError) in
             let arn = request.id.arn(in: call.services.scope)
             var key: (key: LoadedKey, material: KeyMaterial)?
@@ -141,14 +143,15 @@ enum PutParameter: Operation {
                 key = try call.material(of: name, nil, for: settings.keyAction, parameter: arn, rights)
             }
             let put = ParameterCommand.Put(
-                id: request.id, overwrites: request.input.overwrites, former: former, settings: settings,
+                id: request.id, overwrites: request.input.overwrites, previousSettings: previous, settings: settings,
                 value: ParameterValue(encrypting: request.input.value, for: arn, at: call.now, under: key?.material, call.store.keyring),
                 author: call.principal.arn, description: request.input.description, policies: request.policies, tags: request.tags)
             return (put, key?.key)
         }
     }
 
-    /// An Expiration deletes the parameter with all its versions. AWS asks for no right to delete, so only an explicit Deny counts.
+    /// An Expiration policy deletes the parameter with all its versions. AWS requires no delete permission for that, so
+    /// only an explicit Deny is enforced.
     private static func requireNoDenyOfDeletion(_ id: ParameterID, tags: [Tag], _ rights: CallerRights, _ call: Call) throws(APIError) {
         let check = try AccessCheck(call, rights, on: .other(ParameterResource([id], tags: tags))) { _ in nil }
         for action in [Action("ssm:DeleteParameter"), Action("ssm:DeleteParameters")] where try check.isDenied(action) {

@@ -3,11 +3,11 @@ internal import CPCRE2
 internal import Crypto
 internal import State
 
-/// The rules of PutParameter that need no key: first those of the input alone, then those that depend on the parameter as it is.
+/// Validation for PutParameter that needs no key: first of the input alone, then against the existing parameter.
 struct PutRequest: Sendable {
     enum Tier: Equatable {
         case fixed(ParameterTier)
-        /// Standard, unless the size, a policy or the number of parameters needs more.
+        /// Standard, unless the value's size, a policy or the number of parameters requires Advanced.
         case intelligent
     }
 
@@ -26,8 +26,8 @@ struct PutRequest: Sendable {
         tier = input.tier.map { name in ParameterTier.allCases.first { $0.name == name }.map(Tier.fixed) ?? .intelligent }
         guard input.keyID == nil || type ?? .secureString == .secureString else { throw .keyWithoutSecureString }
         guard input.tags.isEmpty || !input.overwrites else { throw .tagsWithOverwrite }
-        tags = try input.tags.checked()
-        policies = try input.policies.map { text throws(APIError) in try ParameterPolicy.list(text, now: now) }
+        tags = try input.tags.validated()
+        policies = try input.policies.map { text throws(APIError) in try ParameterPolicy.parseList(text, now: now) }
 
         let dataTypeName = input.dataType ?? ""
         dataType = dataTypeName.isEmpty ? nil : DataType.allCases.first { $0.name == dataTypeName }
@@ -40,7 +40,8 @@ struct PutRequest: Sendable {
 
     var setsExpiration: Bool { policies?.contains { if case .expiration = $0.rule { true } else { false } } ?? false }
 
-    /// Whether it has `{{ssm:` or `{{ssm-secure:`, perhaps with blanks behind the braces, and later `}}`.
+    /// Whether the value contains `{{ssm:` or `{{ssm-secure:`, optionally with spaces after the braces, and a later
+    /// `}}`.
     static func nestsParameter(_ value: UnsafeRawBufferPointer) -> Bool {
         var rest = value[...]
         while let brace = rest.firstIndex(of: UInt8(ascii: "{")) {
@@ -53,31 +54,31 @@ struct PutRequest: Sendable {
         return false
     }
 
-    /// The settings of the new version. What the input leaves out stays.
+    /// Computes the settings of the new version. Settings that the input omits keep their previous values.
     ///
-    /// - Parameter former: Nil if there is no such parameter.
-    func settings(after former: ParameterSettings?, _ counts: ParameterCounts) throws(APIError) -> ParameterSettings {
-        guard former == nil || input.overwrites else { throw ParameterFailure.alreadyExists.apiError }
-        guard let type = type ?? former?.type else { throw .invalid("A parameter type is required when you create a parameter.") }
+    /// - Parameter previous: Nil if the parameter does not exist.
+    func settings(after previous: ParameterSettings?, _ counts: ParameterCounts) throws(APIError) -> ParameterSettings {
+        guard previous == nil || input.overwrites else { throw ParameterFailure.alreadyExists.apiError }
+        guard let type = type ?? previous?.type else { throw .invalid("A parameter type is required when you create a parameter.") }
         guard input.keyID == nil || type == .secureString else { throw .keyWithoutSecureString }
 
         let hasPolicies = policies?.isEmpty == false
-        var chosen = former?.tier ?? .standard
+        var chosen = previous?.tier ?? .standard
         switch tier {
         case .fixed(.standard) where chosen == .advanced: throw .downgrade
         case .fixed(let tier): chosen = tier
         case .intelligent:
-            let isFull = former == nil && counts.standard >= ParameterTier.standard.parametersMax
+            let isFull = previous == nil && counts.standard >= ParameterTier.standard.parametersMax
             if isFull || hasPolicies || characterCount > chosen.charactersMax { chosen = .advanced }
         case nil: break
         }
         guard characterCount <= chosen.charactersMax else { throw .tooLong(for: chosen) }
         guard chosen == .advanced || !hasPolicies else { throw .policiesInStandardTier }
 
-        let pattern = input.allowedPattern ?? former?.allowedPattern
+        let pattern = input.allowedPattern ?? previous?.allowedPattern
         let settings = ParameterSettings(
-            type: type, tier: chosen, keyID: type == .secureString ? input.keyID ?? former?.keyID ?? ParameterSettings.defaultKeyID : nil,
-            allowedPattern: pattern == "" ? nil : pattern, dataType: dataType ?? former?.dataType ?? .text)
+            type: type, tier: chosen, keyID: type == .secureString ? input.keyID ?? previous?.keyID ?? ParameterSettings.defaultKeyID : nil,
+            allowedPattern: pattern == "" ? nil : pattern, dataType: dataType ?? previous?.dataType ?? .text)
         if let needed: ParameterType = settings.dataType == .image ? .string : settings.dataType == .integration ? .secureString : nil, type != needed
         {
             throw .invalid("The data type \(settings.dataType.name) needs the parameter type \(needed.name).")
@@ -87,19 +88,21 @@ struct PutRequest: Sendable {
 }
 
 extension ParameterSettings {
-    var checksValue: Bool { allowedPattern != nil || dataType != .text }
+    var needsValueCheck: Bool { allowedPattern != nil || dataType != .text }
 
-    /// Not on an event loop: see ``JavaPattern/verdict(on:isList:)``.
+    /// Validates a value against the allowed pattern and the data type. Do not call it on an event loop: see
+    /// ``JavaPattern/match(on:isList:)``.
     ///
-    /// - Parameter formerList: The present value, if it is a list under the same pattern. Release 0.9.0 matched a list as a whole. One that it
-    ///   stored with items that do not match is still checked in that way, until a value is written whose items do.
-    func check(_ value: SecretBytes, formerList: SecretBytes? = nil) throws(APIError) {
+    /// - Parameter previousList: The current value, if it is a list under the same pattern. Release 0.9.0 matched a
+    ///   list as a whole. A list that it stored with non-matching items is still checked that way, until a value is
+    ///   written whose items all match.
+    func check(_ value: SecretBytes, previousList: SecretBytes? = nil) throws(APIError) {
         if let allowedPattern {
             func verdict(on value: SecretBytes, isList: Bool) -> PatternVerdict {
-                value.withUnsafeBytes { JavaPattern(allowedPattern)?.verdict(on: $0, isList: isList) } ?? .malformed
+                value.withUnsafeBytes { JavaPattern(allowedPattern)?.match(on: $0, isList: isList) } ?? .malformed
             }
             var result = verdict(on: value, isList: type == .stringList)
-            if result == .differs, let formerList, verdict(on: formerList, isList: true) == .differs { result = verdict(on: value, isList: false) }
+            if result == .differs, let previousList, verdict(on: previousList, isList: true) == .differs { result = verdict(on: value, isList: false) }
             switch result {
             case .matches: break
             case .malformed: throw .malformedPattern
@@ -109,7 +112,7 @@ extension ParameterSettings {
                     .ssm("ParameterPatternMismatchException"), "Parameter value, cannot be validated against allowedPattern: \(allowedPattern)")
             }
         }
-        guard dataType.admits(value, isList: type == .stringList) else {
+        guard dataType.accepts(value, isList: type == .stringList) else {
             throw .invalid("The parameter value is not valid for the data type \(dataType.name).")
         }
     }

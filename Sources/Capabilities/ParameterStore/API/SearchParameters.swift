@@ -9,45 +9,46 @@ internal import State
 extension Service {
     /// This capability's part of the service `conclave`.
     static let parameterSearch = Service(
-        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [SearchParameters.self], writes: .behindBarrier,
+        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [SearchParameters.self], writes: .afterBarrier,
         recorded: RecordedParameters("Folders MaxResults Prefix"), secretMembers: [], components: secretComponents)
 }
 
-/// Finds parameters and their folders by any part of their names. It needs no right of its own, and shows only what other calls would show.
+/// Finds parameters and their folders by any part of their names. It needs no permission of its own, and returns only
+/// what other calls would.
 enum SearchParameters: Operation {
     static let name = "SearchParameters"
     static let cost = CostClass.query
     static let isReadOnly = true
     static let isRecordedAsRead = true
-    static let decidesItself = true
+    static let isSelfAuthorizing = true
 
-    /// Begins the detail in the record of a search that has found something.
+    /// The prefix of the audit detail for a search that returned results.
     private static let foundDetail = "found="
 
     struct Input: InputStructure {
         let text: String
         let prefix: String
-        let hasFolders: Bool
+        let groupsByFolder: Bool
         let limit: Int
         let token: String?
 
         init(reading members: inout Members) {
             text = members.optional("Text", StringShape(0...1_024)) ?? ""
             prefix = members.optional("Prefix", StringShape(0...1_024)) ?? ""
-            hasFolders = members.flag("Folders")
+            groupsByFolder = members.flag("Folders")
             limit = Int(members.optional("MaxResults", IntegerShape(range: 1...50)) ?? 50)
             token = members.optional("NextToken", ParameterShapes.token)
         }
     }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
-    static func needsNoRight(_ record: AuditFields) -> Bool { !record.all(.detail).contains { $0.hasPrefix(foundDetail) } }
+    static func isUnprivileged(_ record: AuditFields) -> Bool { !record.all(.detail).contains { $0.hasPrefix(foundDetail) } }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        let (scope, tokens) = (call.pageScope([input.prefix, input.text, String(input.hasFolders)]), call.services.pageTokens)
+        let (scope, tokens) = (call.pageScope([input.prefix, input.text, String(input.groupsByFolder)]), call.services.pageTokens)
         let cursor = try input.token.map { token throws(APIError) in try tokens.hiddenCursor(in: token, scope, now: call.now) }
         let search = ParameterSearch(
-            in: call.account, prefix: input.prefix, text: input.text, hasFolders: input.hasFolders, limit: input.limit, from: cursor)
+            in: call.account, prefix: input.prefix, text: input.text, groupsByFolder: input.groupsByFolder, limit: input.limit, from: cursor)
         return try call.current().flatMap { call throws(APIError) in
             try call.read { _ in () }.flatMap { _ throws(APIError) in try finish(search, call) }
         }.map { page, entries in
@@ -66,32 +67,33 @@ enum SearchParameters: Operation {
         }
     }
 
-    /// Off the event loop, in steps between which other calls get their turn.
+    /// Runs the search to completion off the event loop, in steps so that other calls can run in between.
     private static func finish(_ search: ParameterSearch, _ call: Call) throws(APIError) -> Reply<(ParameterSearch, [PlainOutput])> {
         try call.offload(holding: search.byteCount) { try advance(search, call) }.flatMap { search, entries throws(APIError) in
             search.isDone ? .now((search, entries)) : try finish(search, call)
         }
     }
 
-    /// One step further. The step is void if the caller's rights change meanwhile: what it found may be newer than the right to know it.
+    /// Runs one step. The step is discarded if the caller's permissions change meanwhile, since its results may be
+    /// newer than the permissions that were checked.
     private static func advance(_ before: ParameterSearch, _ call: Call) throws(APIError) -> (ParameterSearch, [PlainOutput]) {
         try call.services.authorizer.withStableRights(of: call) { rights throws(APIError) in
             let (reader, check) = (ParameterReader(call, rights), try AccessCheck(call, rights, on: .any) { _ in nil })
-            // Who was forbidden to list parameters must not list them in this way either.
+            // A caller that is explicitly denied listing parameters must not be able to list them this way either.
             for action in [Action("conclave:\(name)"), .describeParameters] where try check.isDenied(action) { try check.require(action) }
-            let describes = try check.isAllowed(.describeParameters)
-            let reach = describes ? [[]] : rights.parameterReach
+            let canDescribe = try check.isAllowed(.describeParameters)
+            let reach = canDescribe ? [[]] : rights.parameterReach
             var search = before
-            try call.store.ask { try search.step(within: reach, of: $0, where: describes ? nil : { try reader.mayRead($0.id, tags: $0.tags) }) }
-            return (search, search.isDone ? search.records.map { entry(of: $0, reader, describes: describes) } : [])
+            try call.store.runQuery { try search.step(within: reach, of: $0, where: canDescribe ? nil : { try reader.canRead($0.id, tags: $0.tags) }) }
+            return (search, search.isDone ? search.records.map { entry(of: $0, reader, canDescribe: canDescribe) } : [])
         }
     }
 
-    /// With those members that the caller could get from another call.
-    private static func entry(of record: ParameterRecord, _ reader: ParameterReader, describes: Bool) -> PlainOutput {
+    /// Builds a result entry with only the members that the caller could get from another call.
+    private static func entry(of record: ParameterRecord, _ reader: ParameterReader, canDescribe: Bool) -> PlainOutput {
         let (arn, version) = (record.id.arn(in: reader.call.services.scope), record.current)
-        let hasDetails = describes || reader.may(.getParameterHistory, on: arn, tags: record.tags)
-        let hasTags = reader.may(.listTagsForResource, on: arn, tags: record.tags)
+        let hasDetails = canDescribe || reader.isAllowed(.getParameterHistory, on: arn, tags: record.tags)
+        let hasTags = reader.isAllowed(.listTagsForResource, on: arn, tags: record.tags)
         return PlainOutput { json in
             json.member("ARN", arn)
             if hasDetails {
@@ -99,7 +101,7 @@ enum SearchParameters: Operation {
             } else {
                 json.member("DataType", version.settings.dataType.name)
                 json.member("LastModifiedDate", version.createdAt)
-                json.member("Name", record.id.name.shown)
+                json.member("Name", record.id.name.displayName)
                 json.member("Type", version.settings.type.name)
                 json.member("Version", version.number)
             }
@@ -115,6 +117,6 @@ enum SearchParameters: Operation {
 }
 
 extension ParameterSearch {
-    /// About how much memory the records that were found hold, with their values.
+    /// The approximate memory held by the records found so far, including their values.
     fileprivate var byteCount: Int { records.reduce(0) { $0 + 4_096 + $1.current.settings.tier.charactersMax + 512 * $1.tags.count } }
 }

@@ -9,11 +9,12 @@ internal import Secrets
 internal import State
 internal import TLS
 
-/// A secret by the name that it has in the Parameter Store: `/aws/reference/secretsmanager/NAME`, perhaps with `:LABEL` or `:VERSION` behind it.
+/// A Parameter Store reference to a secret: `/aws/reference/secretsmanager/NAME`, optionally followed by `:LABEL` or
+/// `:VERSION`.
 struct SecretParameter: Sendable {
     private static let prefix = "/aws/reference/secretsmanager/"
 
-    /// With the prefix, without the version.
+    /// The name including the prefix, without the selector.
     let name: String
     /// A label or a version id.
     let selector: String?
@@ -23,34 +24,34 @@ struct SecretParameter: Sendable {
     /// - Returns: Nil for an ordinary parameter.
     init?(_ text: String) {
         guard text.utf8.starts(with: Self.prefix.utf8), text.utf8.count > Self.prefix.utf8.count else { return nil }
-        // No name of a secret has a colon.
+        // Secret names cannot contain a colon.
         let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
         name = String(parts[0])
         selector = parts.count > 1 ? String(parts[1]) : nil
     }
 
-    /// What the right to read the parameter is about: all its versions.
+    /// The ARN against which reads are authorized. It covers all versions.
     func arn(_ call: Call) -> String { call.services.scope.parameterARN(account: call.account, name) }
 
     func key(_ call: Call) -> ResourceKey? { call.key(ofSecret: secretID) }
 
-    /// Reads the value, for a caller who may read the secret as well.
-    func read(for action: Action, decrypts: Bool, by reader: ParameterReader) throws(APIError) -> ShownSecret {
+    /// Reads the value. The caller must be allowed to read both the parameter and the secret.
+    func read(for action: Action, decrypts: Bool, by reader: ParameterReader) throws(APIError) -> SecretParameterOutput {
         try reader.require(action, on: arn(reader.call), tags: [])
         guard decrypts else { throw .invalid("WithDecryption flag must be True for retrieving a Secret Manager secret.") }
-        do throws(APIError) { return ShownSecret(self, try reader.call.value(ofSecret: secretID, versionSelector, reader.rights)) } catch {
-            throw refusal(error)
+        do throws(APIError) { return SecretParameterOutput(self, try reader.call.value(ofSecret: secretID, versionSelector, reader.rights)) } catch {
+            throw parameterError(error)
         }
     }
 
     private var versionSelector: VersionSelector {
         guard let selector else { return VersionSelector() }
-        // Ids of versions are UUIDs where SDKs make them; no label of AWS's looks like one.
+        // SDKs generate version IDs as UUIDs, and none of AWS's labels looks like one.
         let isID = selector.utf8.count == 36 && selector.utf8.count { $0 == UInt8(ascii: "-") } == 4
         return isID ? VersionSelector(id: VersionID(selector)) : VersionSelector(label: StagingLabel(selector))
     }
 
-    private func refusal(_ error: APIError) -> APIError {
+    private func parameterError(_ error: APIError) -> APIError {
         switch error.code {
         case .accessDenied: APIError(.validation, "An error occurred while calling one AWS dependency service.")
         case .resourceNotFound, .validation:
@@ -64,11 +65,11 @@ struct SecretParameter: Sendable {
 }
 
 /// A secret as AWS's `Parameter`.
-struct ShownSecret: Sendable {
+struct SecretParameterOutput: Sendable {
     let parameter: SecretParameter
     let value: SecretValueOutput
 
-    init(_ parameter: SecretParameter, _ value: OpenValue) {
+    init(_ parameter: SecretParameter, _ value: DecryptedValue) {
         self.parameter = parameter
         self.value = SecretValueOutput(value)
     }
@@ -97,7 +98,7 @@ struct ShownSecret: Sendable {
         }
     }
 
-    /// The secret once more, as a text that is itself JSON.
+    /// The `SourceResult` member: the secret again, as a string that contains JSON.
     private var sourceResult: SecretBytes {
         var json = JSONWriter(capacity: value.capacityHint)
         json.beginObject()
@@ -115,12 +116,12 @@ struct ShownSecret: Sendable {
     }
 }
 
-/// A moment as Java's formatter writes it for Americans: `Nov 3, 2026, 4:37:44 PM`, in UTC.
+/// Formats a time as Java does for the US locale, in UTC: `Nov 3, 2026, 4:37:44 PM`.
 enum JavaDate {
     static func text(_ time: Timestamp) -> String {
         var date = HTTPDate()
         let text = date.withText(at: time.millisecondsSince1970 / 1_000) { String(decoding: $0, as: UTF8.self) }
-        // Sun, 06 Nov 1994 08:49:37 GMT
+        // `text` has the form "Sun, 06 Nov 1994 08:49:37 GMT".
         let words = text.split(separator: " ")
         let (hour, rest) = (Int(words[4].prefix(2)) ?? 0, words[4].dropFirst(2))
         return "\(words[2]) \(Int(words[1]) ?? 0), \(words[3]), \(hour % 12 == 0 ? 12 : hour % 12)\(rest) \(hour < 12 ? "AM" : "PM")"

@@ -5,7 +5,8 @@ package import LMDB
 internal import Policies
 package import State
 
-/// A parameter after its last change, with all that decides who may hear of it. It has no value.
+/// A parameter's state after its last change, with everything needed to authorize watchers. It does not contain the
+/// value.
 package struct ChangedParameter: ChangedResource {
     struct State: Equatable {
         let type: ParameterType
@@ -19,15 +20,15 @@ package struct ChangedParameter: ChangedResource {
     package let changedAt: Timestamp
     package let id: ParameterID
     let tags: [Tag]
-    /// Nil after the deletion.
+    /// Nil if the parameter was deleted.
     let state: State?
 
     package var resource: ResourceKey { id.resource }
 
-    /// The members of an entry in the answer of the watch call.
+    /// Writes the members of one entry in a watch response.
     package func write(to json: inout JSONWriter, in scope: ARNScope) {
         json.member("ARN", id.arn(in: scope))
-        json.member("Name", id.name.shown)
+        json.member("Name", id.name.displayName)
         json.member("ChangedDate", changedAt)
         guard let state else { return json.member("Deleted", true) }
         json.member("Type", state.type.name)
@@ -64,7 +65,7 @@ extension ChangedParameter {
     }
 }
 
-/// The parameters that somebody watches.
+/// The parameters that a watch request covers.
 package struct WatchedParameters: WatchedResources {
     package static var table: TableDescription { .parameters }
 
@@ -101,15 +102,17 @@ package struct WatchedParameters: WatchedResources {
 }
 
 extension Call {
-    /// Whether one of the three calls that give values would show the caller the parameter, or would have before its deletion.
+    /// Whether GetParameter, GetParameters or GetParametersByPath would return the parameter to the caller, or would
+    /// have before its deletion.
     package func mayRead(_ parameter: ChangedParameter, by rights: CallerRights) throws(APIError) -> Bool {
-        try ParameterReader(self, rights).mayRead(parameter.id, tags: parameter.tags)
+        try ParameterReader(self, rights).canRead(parameter.id, tags: parameter.tags)
     }
 }
 
 extension CallerRights {
-    /// Where the caller's policies may let it read parameters: see ``CallerPolicies/reach(of:)``.
+    /// The resource prefixes under which the caller's policies may allow reading parameters: see
+    /// ``CallerPolicies/allowedResourcePrefixes(of:)``.
     package var parameterReach: Set<[UInt8]> {
-        caller.kind == .root ? [[]] : Set([Action.getParameter, .getParameters, .getParametersByPath].flatMap(policies.reach))
+        caller.kind == .root ? [[]] : Set([Action.getParameter, .getParameters, .getParametersByPath].flatMap(policies.allowedResourcePrefixes))
     }
 }

@@ -1,14 +1,15 @@
 internal import ByteCodec
 internal import State
 
-/// What a ``ParameterCommand`` has done. Its lists are in the order of the command's. It holds no text, for outcomes are stored unsealed.
+/// The result of a ``ParameterCommand``. Its lists are in the same order as the command's. It holds no text, because
+/// outcomes are stored unsealed.
 enum ParameterAnswer: StateAnswer {
     case version(Int64)
-    /// Nil for a parameter that did not exist.
+    /// The type of each deleted parameter; nil where the parameter did not exist.
     case deleted([ParameterType?])
-    /// - Parameter from: The version that had each label before.
+    /// - Parameter from: For each label, the version that had it before.
     case labelled(version: Int64, ParameterType, from: [Int64?])
-    /// Whether the version had each label.
+    /// For each label, whether the version had it.
     case unlabelled([Bool])
 
     static let tags = [40]
@@ -41,9 +42,9 @@ enum ParameterAnswer: StateAnswer {
         }
         switch try reader.number(UInt8.self) {
         case 1: self = .version(try reader.number())
-        case 2: self = .deleted(try optionals(&reader) { reader throws(DecodingFailure) in try reader.choice() })
+        case 2: self = .deleted(try optionals(&reader) { reader throws(DecodingFailure) in try reader.enumCase() })
         case 3:
-            let (version, type) = (try reader.number(Int64.self), try reader.choice() as ParameterType)
+            let (version, type) = (try reader.number(Int64.self), try reader.enumCase() as ParameterType)
             self = .labelled(version: version, type, from: try optionals(&reader) { reader throws(DecodingFailure) in try reader.number() })
         case 4: self = .unlabelled(try reader.list(max: ParameterCommand.countMax) { reader throws(DecodingFailure) in try reader.flag() })
         default: throw .unknownValue
@@ -51,11 +52,11 @@ enum ParameterAnswer: StateAnswer {
     }
 }
 
-/// Why a ``ParameterCommand`` is refused: `40 | case | version`.
+/// Why a ``ParameterCommand`` was rejected. Encoded as `40 | case | version`.
 enum ParameterFailure: StateRefusal, Error {
     case notFound
     case alreadyExists
-    /// The parameter's settings are not those that the proposer has gone by.
+    /// The parameter's settings have changed since the proposer read them.
     case outdated
     case tierIsFull(ParameterTier)
     case versionNotFound(Int64)

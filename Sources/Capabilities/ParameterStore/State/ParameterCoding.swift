@@ -36,7 +36,8 @@ extension ParameterRecord {
 /// The row of an older version: `format | id | version`. The id is there because the value is bound to the parameter's ARN.
 struct OlderVersion: Equatable {
     private static let format: UInt8 = 1
-    /// Stands for a version that a salvage could not read, since version numbers have no gaps. From ``FeatureLevel/v0_10`` on.
+    /// The placeholder row for a version that a salvage could not read, needed because version numbers have no gaps.
+    /// Used from ``FeatureLevel/v0_10`` on.
     static let lostRow: [UInt8] = [0]
 
     let id: ParameterID
@@ -85,11 +86,12 @@ extension ParameterCounts {
     }
 }
 
-/// A blob of KMS is as long as its value. Zeros fill it up to a multiple of this, so that the size of a row tells little about the value.
+/// A KMS ciphertext reveals the length of its value. It is padded with zeros to a multiple of this size, so that a
+/// row's size reveals little about the value.
 private let blobBlockByteCount = 256
-private func fillerCount(after count: Int) -> Int { (blobBlockByteCount - count % blobBlockByteCount) % blobBlockByteCount }
+private func paddingCount(after count: Int) -> Int { (blobBlockByteCount - count % blobBlockByteCount) % blobBlockByteCount }
 
-/// The parts that rows and commands share.
+/// Encodings shared by rows and commands.
 extension [UInt8] {
     mutating func write(_ id: ParameterID) {
         write(id.account)
@@ -131,7 +133,7 @@ extension [UInt8] {
             write(UInt8(2))
             write(reference)
             write(field: blob, length: .uint32)
-            append(contentsOf: repeatElement(0, count: fillerCount(after: blob.count)))
+            append(contentsOf: repeatElement(0, count: paddingCount(after: blob.count)))
         }
     }
 
@@ -147,9 +149,9 @@ extension [UInt8] {
 }
 
 extension ByteReader {
-    /// Of a description, a pattern, a key's name or a caller's ARN.
-    static let parameterTextBytesMax = 1_024 * Limits.bytesPerCharacter
-    private static let ciphertextBytesMax = ParameterTier.advanced.charactersMax * Limits.bytesPerCharacter + 1_024
+    /// Maximum size of a description, a pattern, a key name or a caller's ARN.
+    static let parameterTextBytesMax = 1_024 * StateLimits.bytesPerCharacter
+    private static let ciphertextBytesMax = ParameterTier.advanced.charactersMax * StateLimits.bytesPerCharacter + 1_024
 
     mutating func parameterID() throws(DecodingFailure) -> ParameterID {
         let (account, path) = (try account(), try text(max: ParameterName.byteCountMax))
@@ -165,8 +167,8 @@ extension ByteReader {
 
     mutating func parameterSettings() throws(DecodingFailure) -> ParameterSettings {
         ParameterSettings(
-            type: try choice(), tier: try choice(), keyID: try optionalText(max: Self.parameterTextBytesMax),
-            allowedPattern: try optionalText(max: Self.parameterTextBytesMax), dataType: try choice())
+            type: try enumCase(), tier: try enumCase(), keyID: try optionalText(max: Self.parameterTextBytesMax),
+            allowedPattern: try optionalText(max: Self.parameterTextBytesMax), dataType: try enumCase())
     }
 
     mutating func parameterPolicies() throws(DecodingFailure) -> [ParameterPolicy] {
@@ -174,8 +176,8 @@ extension ByteReader {
             let rule: ParameterPolicy.Rule =
                 switch try reader.number(UInt8.self) {
                 case 1: .expiration(try reader.timestamp())
-                case 2: .expirationNotification(before: .init(count: try reader.number(), unit: try reader.choice()))
-                case 3: .noChangeNotification(after: .init(count: try reader.number(), unit: try reader.choice()))
+                case 2: .expirationNotification(before: .init(count: try reader.number(), unit: try reader.enumCase()))
+                case 3: .noChangeNotification(after: .init(count: try reader.number(), unit: try reader.enumCase()))
                 default: throw .unknownValue
                 }
             return ParameterPolicy(rule: rule, isFinished: try reader.flag())
@@ -188,11 +190,11 @@ extension ByteReader {
         case 1:
             return .underDefaultKey(
                 EncryptedValue(
-                    keyReference: reference, wrappedDataKey: try field(max: Limits.wrappedDataKeyBytesMax)[...],
+                    keyReference: reference, wrappedDataKey: try field(max: StateLimits.wrappedDataKeyBytesMax)[...],
                     ciphertext: try field(max: Self.ciphertextBytesMax)[...]))
         case 2:
             let blob = try field(length: .uint32, max: Self.ciphertextBytesMax)
-            guard try take(fillerCount(after: blob.count)).allSatisfy({ $0 == 0 }) else { throw .unknownValue }
+            guard try take(paddingCount(after: blob.count)).allSatisfy({ $0 == 0 }) else { throw .unknownValue }
             return .underKMSKey(reference: reference, blob: blob)
         default: throw .unknownValue
         }

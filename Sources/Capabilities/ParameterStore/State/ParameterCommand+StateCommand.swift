@@ -8,7 +8,7 @@ internal import State
 
 extension ParameterCommand: StateCommand {
     var level: FeatureLevel { .v0_9 }
-    var claimsPresent: Bool { true }
+    var requiresConfirmedTime: Bool { true }
 
     private var changesTags: Bool {
         switch self {
@@ -32,7 +32,7 @@ extension ParameterCommand: StateCommand {
         return [key]
     }
 
-    func protection(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
+    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
         var lists: [[Tag]] = []
         for id in parameters { lists.append(try transition.store.parameter(id, in: txn)?.tags ?? []) }
         return Digest(tagsOfParameters: lists)
@@ -47,24 +47,25 @@ extension ParameterCommand: StateCommand {
         case .tag(let id, let tags): try transition.retag(id, adding: tags, removing: [], in: &txn)
         case .untag(let id, let keys): try transition.retag(id, adding: [], removing: keys, in: &txn)
         case .enforcePolicies(let id): try transition.enforcePolicies(of: id, in: &txn)
-        case .forgetRemovals: try transition.forgetExpiredRemovals(of: ChangedParameter.self, in: &txn)
+        case .forgetRemovals: try transition.pruneExpiredRemovals(of: ChangedParameter.self, in: &txn)
         }
         return .done
     }
 
-    func noteActs(of outcome: Outcome, in transition: inout Transition) {}
+    func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
 
-    /// The call's record names the parameters already: see ``ParameterResource``. The details are what AWS's events tell of a change.
-    func record(_ outcome: Outcome, in fields: inout AuditFields) {
+    /// The audit record already names the parameters: see ``ParameterResource``. The details added here match what
+    /// AWS's events report about a change.
+    func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {
         guard case .answer(let answer as ParameterAnswer) = outcome else { return }
         switch (self, answer) {
         case (.put(let put), .version(let version)):
             fields.add(.versionWritten, String(version))
             fields.add(.key, put.value.keyReference)
-            fields.add(.detail, put.former == nil ? "operation=Create" : "operation=Update")
+            fields.add(.detail, put.previousSettings == nil ? "operation=Create" : "operation=Update")
             fields.add(.detail, "type=" + put.settings.type.name)
         case (.delete(let ids), .deleted(let types)):
-            for case (let id, let type?) in zip(ids, types) { fields.add(.detail, "deleted=\(id.name.shown) \(type.name)") }
+            for case (let id, let type?) in zip(ids, types) { fields.add(.detail, "deleted=\(id.name.displayName) \(type.name)") }
         case (.label(_, _, let labels), .labelled(let version, let type, let former)):
             fields.add(.versionWritten, String(version))
             for label in labels { fields.add(.label, label) }

@@ -1,36 +1,36 @@
 internal import ByteCodec
 internal import State
 
-/// A change of parameters. The first parameter is of the mutation's account, and so are the others.
+/// A change to parameters, all of which belong to the mutation's account.
 enum ParameterCommand: Equatable, Sendable {
     struct Put: Equatable, Sendable {
         var id: ParameterID
         var overwrites: Bool
-        /// What the proposer has found, and made `settings` from; nil if it has found no parameter.
-        var former: ParameterSettings?
+        /// The settings that the proposer read and derived `settings` from; nil if the parameter did not exist.
+        var previousSettings: ParameterSettings?
         var settings: ParameterSettings
         var value: ParameterValue
         var author: String
-        /// Nil keeps what the parameter has. So below.
+        /// Nil keeps the current value, here and for `policies`.
         var description: String?
         var policies: [ParameterPolicy]?
-        /// Of a new parameter.
+        /// Used only when the parameter is created.
         var tags: [Tag]
     }
 
-    /// Of names or labels in one command.
+    /// Maximum number of names or labels in one command.
     static let countMax = 10
 
     case put(Put)
     case delete([ParameterID])
-    /// - Parameter version: Nil for the newest.
+    /// - Parameter version: Nil selects the newest version.
     case label(ParameterID, version: Int64?, [String])
     case unlabel(ParameterID, version: Int64, [String])
     case tag(ParameterID, [Tag])
     case untag(ParameterID, [TagKey])
-    /// Carries out the policies that are due at the mutation's time.
+    /// Enforces the parameter's policies that are due at the mutation's time.
     case enforcePolicies(ParameterID)
-    /// Forgets the account's deleted parameters that no watcher can still ask for.
+    /// Drops the account's records of deleted parameters that no watcher can still request.
     case forgetRemovals
 
     var parameters: [ParameterID] {
@@ -43,7 +43,7 @@ enum ParameterCommand: Equatable, Sendable {
     }
 }
 
-/// `36 | case | members`.
+/// Encoded as `36 | case | members`.
 extension ParameterCommand: TaggedValue {
     private enum Case: UInt8 {
         case put = 1
@@ -62,7 +62,7 @@ extension ParameterCommand: TaggedValue {
         case .put(let put):
             begin(.put, put.id)
             bytes.write(put.overwrites)
-            bytes.write(optional: put.former) { $0.write($1) }
+            bytes.write(optional: put.previousSettings) { $0.write($1) }
             bytes.write(put.settings)
             bytes.write(put.value)
             bytes.write(put.author)
@@ -95,12 +95,12 @@ extension ParameterCommand: TaggedValue {
         func labels(_ reader: inout ByteReader) throws(DecodingFailure) -> [String] {
             try reader.list(max: Self.countMax) { reader throws(DecodingFailure) in try reader.parameterLabel() }
         }
-        switch try reader.choice() as Case {
+        switch try reader.enumCase() as Case {
         case .put:
             self = .put(
                 Put(
                     id: try reader.parameterID(), overwrites: try reader.flag(),
-                    former: try reader.optional { reader throws(DecodingFailure) in try reader.parameterSettings() },
+                    previousSettings: try reader.optional { reader throws(DecodingFailure) in try reader.parameterSettings() },
                     settings: try reader.parameterSettings(), value: try reader.parameterValue(),
                     author: try reader.text(max: ByteReader.parameterTextBytesMax),
                     description: try reader.optionalText(max: ByteReader.parameterTextBytesMax),

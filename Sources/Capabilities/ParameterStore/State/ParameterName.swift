@@ -3,24 +3,24 @@ internal import ByteCodec
 internal import Crypto
 package import State
 
-/// The name of a parameter in its one spelling: with a slash before each level. `foo` and `/foo` are the same parameter.
+/// A parameter name in canonical form, with a slash before each level. `foo` and `/foo` are the same parameter.
 package struct ParameterName: Hashable, Sendable {
-    /// Why a text is no name.
-    enum Fault: Error {
+    /// Why a string is not a valid name.
+    enum ParseError: Error {
         case malformed
         case notQualified
         case endsWithSlash
     }
 
-    /// What the API takes. Only shorter names can be created.
+    /// The longest name that the API accepts. The limit for creating a parameter is lower.
     static let byteCountMax = 2_049
     static let slash = UInt8(ascii: "/")
-    /// Of a level, and of a label.
+    /// The characters allowed in a level and in a label.
     static let characters = CharacterSet128(CharacterSet128.alphanumerics + "_.-")
 
     package let path: String
 
-    init(_ text: String) throws(Fault) {
+    init(_ text: String) throws(ParseError) {
         var (last, hasLevels) = (UInt8(0), false)
         for byte in text.utf8 {
             guard byte == Self.slash ? last != Self.slash : Self.characters.contains(byte) else { throw .malformed }
@@ -33,19 +33,19 @@ package struct ParameterName: Hashable, Sendable {
     }
 
     var levelCount: Int { path.utf8.count { $0 == Self.slash } }
-    /// As lists show it: a name of one level has no slash.
-    package var shown: String { levelCount == 1 ? String(path.dropFirst()) : path }
+    /// The name as lists show it: a single-level name has no leading slash.
+    package var displayName: String { levelCount == 1 ? String(path.dropFirst()) : path }
 
-    /// Whether the first level begins with a word, in any case.
+    /// Whether the first level begins with `word`, ignoring case. `word` must be in lower case.
     func begins(with word: String) -> Bool { path.utf8.dropFirst().starts(with: word.utf8) { $0 | 0x20 == $1 } }
 }
 
-/// A level of the hierarchy. The parameter `/a` is not below the path `/a`.
+/// A path in the parameter hierarchy. The parameter `/a` is not under the path `/a`.
 package struct ParameterPath: Hashable, Sendable {
-    /// With its last slash: what the names below it begin with.
+    /// The path with a trailing slash, which is the prefix of all names under it.
     package let prefix: String
 
-    /// - Returns: Nil for a text that is no path, or a reserved one.
+    /// - Returns: Nil if `text` is not a valid path or is reserved.
     package init?(_ text: String) {
         guard text.utf8.first == ParameterName.slash else { return nil }
         prefix = text.utf8.last == ParameterName.slash ? text : text + "/"
@@ -58,12 +58,12 @@ package struct ParameterPath: Hashable, Sendable {
     }
 }
 
-/// A parameter of some account, whether it exists or not.
+/// Identifies a parameter by account and name, whether or not it exists.
 package struct ParameterID: Hashable, Sendable {
-    /// A longer name is cut and hashed in its key, which LMDB limits to 511 bytes.
+    /// Longer names are truncated and hashed in the row key, which LMDB limits to 511 bytes.
     private static let keyNameBytesMax = 480
-    /// How much of such a name its key keeps.
-    static let keptByteCount = keyNameBytesMax - 1 - 2 * Digest.byteCount
+    /// How many bytes of a truncated name the row key keeps.
+    static let truncatedNameByteCount = keyNameBytesMax - 1 - 2 * Digest.byteCount
 
     package let account: AccountID
     package let name: ParameterName
@@ -71,29 +71,31 @@ package struct ParameterID: Hashable, Sendable {
     package var resource: ResourceKey { ResourceKey(account: account, name: name.path) }
     package func arn(in scope: ARNScope) -> String { scope.parameterARN(account: account, name.path) }
 
-    /// Account, then the name, so that a walk over an account goes by name. Behind the account a key is ASCII.
+    /// The row key: the account, then the name, so that a scan of an account is ordered by name. Everything after the
+    /// account is ASCII.
     var key: ShortBytes {
         ShortBytes { key in
             let path = name.path
             let bytes = path.utf8.span.bytes
             key.write(account)
             guard bytes.byteCount > Self.keyNameBytesMax else { return key.write(raw: bytes) }
-            key.write(raw: bytes.extracting(first: Self.keptByteCount))
+            key.write(raw: bytes.extracting(first: Self.truncatedNameByteCount))
             key.write(raw: Array(("~" + SHA256.hash(bytes).hex).utf8))
         }
     }
 
-    /// What the keys of all names with that start begin with. For a very long start, other keys may begin so, too.
-    static func keys(of account: AccountID, startingWith start: String) -> [UInt8] {
-        StateKeys.account(account).array + start.utf8.prefix(keptByteCount)
+    /// The row key prefix of all names that begin with `start`. If `start` is very long, other keys may have this
+    /// prefix too.
+    static func keyPrefix(of account: AccountID, startingWith start: String) -> [UInt8] {
+        StateKeys.account(account).array + start.utf8.prefix(truncatedNameByteCount)
     }
 }
 
 extension ARNScope {
-    /// - Parameter path: With its first slash.
+    /// - Parameter path: The name or path, with its leading slash.
     func parameterARN(account: AccountID, _ path: String) -> String {
         let fields = ["arn:", partition, ":ssm:", region, ":", account.description, ":parameter", path]
-        // Each read makes one, and interpolation would grow the text several times.
+        // Every read builds an ARN, and interpolation would reallocate the string several times.
         var arn = ""
         arn.reserveCapacity(64 + path.utf8.count)
         for field in fields { arn += field }

@@ -1,6 +1,6 @@
 internal import State
 
-/// Something that happens to an advanced parameter at some time.
+/// A scheduled expiration or notification for an advanced parameter.
 struct ParameterPolicy: Equatable, Sendable {
     struct Period: Equatable, Sendable {
         enum Unit: UInt8, CaseIterable {
@@ -33,10 +33,10 @@ struct ParameterPolicy: Equatable, Sendable {
     static let countMax = 10
 
     let rule: Rule
-    /// Whether the notification is on record.
+    /// Whether the notification has been recorded in the audit trail.
     var isFinished = false
 
-    /// The policy in the next version. The time without a change begins anew there.
+    /// The policy as the next version inherits it. A no-change notification starts over.
     var inherited: ParameterPolicy { if case .noChangeNotification = rule { ParameterPolicy(rule: rule) } else { self } }
 }
 
@@ -46,7 +46,7 @@ extension ParameterVersion {
         return nil
     }
 
-    /// When a rule acts; nil for the notification of an expiration that the parameter does not have.
+    /// When a rule fires; nil for an expiration notification if the parameter has no expiration.
     func time(of rule: ParameterPolicy.Rule) -> Timestamp? {
         switch rule {
         case .expiration(let time): time

@@ -22,15 +22,16 @@ enum ParameterTier: UInt8, CaseIterable, Sendable {
 
     var name: String { self == .standard ? "Standard" : "Advanced" }
     var charactersMax: Int { self == .standard ? 4_096 : 8_192 }
-    /// For each account.
+    /// Maximum number of parameters in this tier for each account.
     var parametersMax: UInt32 { self == .standard ? 10_000 : 100_000 }
 }
 
-/// How a value is checked and encrypted. Only its proposer has the plaintext, so a write names the settings that it has gone by.
+/// How a value is validated and encrypted. Only the proposer has the plaintext, so a write carries the settings that it
+/// was based on.
 struct ParameterSettings: Equatable, Sendable {
     var type: ParameterType
     var tier: ParameterTier
-    /// Of a SecureString, as the caller gave it.
+    /// The KMS key of a SecureString, as the caller specified it.
     var keyID: String?
     var allowedPattern: String?
     var dataType: DataType
@@ -60,16 +61,16 @@ struct ParameterRecord: Equatable, Sendable {
     static let tagsMax = 50
 
     let id: ParameterID
-    /// Keys its older versions.
+    /// A unique number that keys the rows of the parameter's older versions.
     let number: UInt64
-    /// The log index and the time of its last change of any kind, for watchers.
+    /// The log index and time of the last change of any kind, for watchers.
     var changeIndex: UInt64
     var changedAt: Timestamp
     var current: ParameterVersion
     var labels: [ParameterLabel]
     var tags: [Tag]
 
-    /// The numbers of the versions that are kept.
+    /// The numbers of the retained versions.
     var versions: ClosedRange<Int64> { max(1, current.number - Self.versionsMax + 1)...current.number }
 
     func version(labelled label: String) -> Int64? { labels.first { $0.name == label }?.version }
@@ -88,7 +89,8 @@ struct ParameterCounts: Equatable, Sendable {
 }
 
 extension Digest {
-    /// A write's ``Permit/protection``: all that policies may ask about some parameters. One that does not exist has no tags.
+    /// Computes a write's ``Permit/resourceFingerprint`` from the tags, which are all that policies can test about these
+    /// parameters. A missing parameter has no tags.
     init(tagsOfParameters lists: [[Tag]]) {
         var bytes: [UInt8] = []
         for tags in lists { bytes.write(list: tags) { $0.write($1) } }

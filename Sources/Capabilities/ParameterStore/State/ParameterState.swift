@@ -1,6 +1,6 @@
 package import State
 
-/// What parameters add to the replicated state.
+/// The commands and tables that Parameter Store adds to the replicated state.
 package enum ParameterState {
     package static let description = StateDescription(
         commands: [ParameterCommand.self], answers: [ParameterAnswer.self], refusals: [ParameterFailure.self],
@@ -17,19 +17,20 @@ extension StateTables {
 
 extension TableDescription {
     /// Account and name -> sealed ``ParameterRecord``.
-    static let parameters = TableDescription("parameters", place: 28, sweep: .parameters, verify: { try $0.openAllParameters() })
+    static let parameters = TableDescription("parameters", snapshotOrder: 28, sweep: .parameters, verify: { try $0.verifyAllParameters() })
     /// Parameter number, version -> sealed ``OlderVersion``. Verified with its parameter.
-    static let parameterVersions = TableDescription("parameterVersions", place: 29, sweep: .parameterVersions, verify: nil, isMirrored: false)
+    static let parameterVersions = TableDescription("parameterVersions", snapshotOrder: 29, sweep: .parameterVersions, verify: nil, isMirrored: false)
     /// Account -> ``ParameterCounts``.
-    static let parameterCounts = TableDescription("parameterCounts", place: 30, sweep: nil, verify: nil)
-    /// Account and name -> 1, of the parameters that have policies. The times are in the sealed records. See ``PolicyGroup``.
-    static let parameterPolicies = TableDescription("parameterPolicies", place: 31, sweep: nil, verify: nil)
-    /// What watchers are told of deleted parameters: see ``Removals``.
-    static let parameterRemovals = TableDescription("parameterRemovals", place: 32, sweep: .sealed(.parameterRemovals), verify: nil)
+    static let parameterCounts = TableDescription("parameterCounts", snapshotOrder: 30, sweep: nil, verify: nil)
+    /// Account and name -> 1, for each parameter that has policies. The due times are in the sealed records. See
+    /// ``PolicyGroup``.
+    static let parameterPolicies = TableDescription("parameterPolicies", snapshotOrder: 31, sweep: nil, verify: nil)
+    /// Records of deleted parameters, kept for watchers: see ``RemovalsHeader``.
+    static let parameterRemovals = TableDescription("parameterRemovals", snapshotOrder: 32, sweep: .sealed(.parameterRemovals), verify: nil)
 }
 
 extension SweptTable {
-    /// Before ``parameterVersions``: an overwrite moves a data key there.
+    /// Must be swept before ``parameterVersions``, because an overwrite moves a data key there.
     static let parameters = SweptTable(rawValue: 21)
     static let parameterVersions = SweptTable(rawValue: 22)
     static let parameterRemovals = SweptTable(rawValue: 23)

@@ -3,10 +3,10 @@ internal import LMDB
 internal import State
 
 extension Salvage {
-    /// Marks the lost older versions, and builds the counts and the index of policies anew.
+    /// Marks lost older versions, and rebuilds the counts and the policy index.
     func salvageParameters() throws {
         let tables = store.tables
-        reportRows(of: tables.parameters, content: "parameters")
+        reportLostRows(of: tables.parameters, content: "parameters")
         try clear(tables.parameterCounts, tables.parameterPolicies)
         if !lost(tables[.parameterRemovals]).isEmpty { try clear(tables[.parameterRemovals]) }
         var (counts, numbers) = ([AccountID: ParameterCounts](), Set<UInt64>())

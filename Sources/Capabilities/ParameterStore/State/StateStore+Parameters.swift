@@ -39,7 +39,7 @@ extension StateStore {
         return try decode(tables.parameterCounts) { try ParameterCounts(decoding: row) }
     }
 
-    /// Of each account that has had a parameter.
+    /// Returns the counts of every account that has ever had a parameter.
     func parameterCounts() throws -> [(account: AccountID, counts: ParameterCounts)] {
         var all: [(account: AccountID, counts: ParameterCounts)] = []
         try environment.read { txn in

@@ -3,19 +3,19 @@ internal import ByteCodec
 internal import LMDB
 internal import State
 
-/// The rules of parameters.
+/// Applies parameter commands to the state.
 extension Transition {
     mutating func putParameter(_ put: ParameterCommand.Put, in txn: inout WriteTransaction) throws -> ParameterAnswer {
         let found = try store.parameter(put.id, in: txn)
         guard found == nil || put.overwrites else { throw StoreFailure.parameter(.alreadyExists) }
         let old = found?.current
-        guard old?.settings == put.former else { throw StoreFailure.parameter(.outdated) }
+        guard old?.settings == put.previousSettings else { throw StoreFailure.parameter(.outdated) }
         let version = ParameterVersion(
             number: (old?.number ?? 0) + 1, createdAt: mutation.at, author: put.author, settings: put.settings,
             description: put.description ?? old?.description, policies: put.policies ?? old?.policies.map(\.inherited) ?? [], value: put.value)
         let dropped = version.number - ParameterRecord.versionsMax
         guard found?.labels.contains(where: { $0.version == dropped }) != true else { throw StoreFailure.parameter(.oldestVersionHasLabel(dropped)) }
-        try count(in: put.id.account, from: old?.settings.tier, to: version.settings.tier, in: &txn)
+        try updateCounts(in: put.id.account, from: old?.settings.tier, to: version.settings.tier, in: &txn)
 
         guard var record = found else {
             let record = ParameterRecord(
@@ -45,14 +45,14 @@ extension Transition {
 
     mutating func label(_ id: ParameterID, version: Int64?, _ labels: [String], in txn: inout WriteTransaction) throws -> ParameterAnswer {
         var record = try require(id, version: version, in: txn)
-        let (version, former) = (version ?? record.current.number, labels.map(record.version(labelled:)))
+        let (version, previous) = (version ?? record.current.number, labels.map(record.version(labelled:)))
         for label in labels where record.version(labelled: label) != version {
             record.labels.removeAll { $0.name == label }
             record.labels.append(ParameterLabel(name: label, version: version))
         }
         guard record.labels(of: version).count <= ParameterRecord.labelsPerVersionMax else { throw StoreFailure.parameter(.tooManyLabels) }
-        if former.contains(where: { $0 != version }) { try save(record, in: &txn) }
-        return .labelled(version: version, record.current.settings.type, from: former)
+        if previous.contains(where: { $0 != version }) { try save(record, in: &txn) }
+        return .labelled(version: version, record.current.settings.type, from: previous)
     }
 
     mutating func unlabel(_ id: ParameterID, version: Int64, _ labels: [String], in txn: inout WriteTransaction) throws -> ParameterAnswer {
@@ -75,26 +75,26 @@ extension Transition {
         var record = try require(id, version: nil, in: txn)
         let version = record.current
         var expiration: ParameterPolicy?
-        for (place, policy) in version.policies.enumerated() where !policy.isFinished {
+        for (offset, policy) in version.policies.enumerated() where !policy.isFinished {
             guard let time = version.time(of: policy.rule), time <= mutation.at else { continue }
-            record.current.policies[place].isFinished = true
-            if case .expiration = policy.rule { expiration = policy } else { note("NotifyParameterPolicy", policy, of: record) }
+            record.current.policies[offset].isFinished = true
+            if case .expiration = policy.rule { expiration = policy } else { recordPolicyEvent("NotifyParameterPolicy", policy, of: record) }
         }
         if let expiration {
-            note("ExpireParameter", expiration, of: record)
+            recordPolicyEvent("ExpireParameter", expiration, of: record)
             try remove(record, in: &txn)
         } else if record.current != version {
-            // No change that a watcher needs to hear of.
+            // Only `isFinished` changed, so watchers are not notified.
             try write(record, hadPolicies: true, in: &txn)
         }
     }
 
-    private mutating func note(_ action: String, _ policy: ParameterPolicy, of record: ParameterRecord) {
+    private mutating func recordPolicyEvent(_ action: String, _ policy: ParameterPolicy, of record: ParameterRecord) {
         let (id, scope) = (record.id, store.scope)
         let details: KeyValuePairs<String, String?> = [
             "type": record.current.settings.type.name, "policyType": policy.rule.typeName, "policy": policy.text,
         ]
-        note(action, of: "ssm", details) {
+        recordSystemEvent(action, of: "ssm", details) {
             $0.add(.account, id.account.description)
             $0.add(.resource, id.arn(in: scope))
         }
@@ -108,19 +108,19 @@ extension Transition {
         return record
     }
 
-    /// Stores a change that watchers hear of.
+    /// Stores a change and notifies watchers.
     private mutating func save(_ changed: ParameterRecord, hadPolicies: Bool? = nil, in txn: inout WriteTransaction) throws {
         var record = changed
         (record.changeIndex, record.changedAt) = (index, mutation.at)
         try write(record, hadPolicies: hadPolicies ?? !record.current.policies.isEmpty, in: &txn)
-        store.changeFeed.note(record.id.resource, at: index)
+        store.changeFeed.recordChange(record.id.resource, at: index)
     }
 
     private mutating func write(_ record: ParameterRecord, hadPolicies: Bool, in txn: inout WriteTransaction) throws {
         let key = record.id.key
         try seal(tables.parameters, key: key.span.bytes, in: &txn) { record.encode(to: &$0) }
         if !record.current.policies.isEmpty {
-            // Also if the row is there: that makes the index of times read the record again.
+            // Write the row even if it exists: that makes the index of due times re-read the record.
             try put(tables.parameterPolicies, key: key.span.bytes, value: ShortBytes { $0.write(UInt8(1)) }.span.bytes, in: &txn)
         } else if hadPolicies {
             try delete(tables.parameterPolicies, key: key.span.bytes, in: &txn)
@@ -134,13 +134,13 @@ extension Transition {
         }
         try delete(tables.parameters, key: key.span.bytes, in: &txn)
         try delete(tables.parameterPolicies, key: key.span.bytes, in: &txn)
-        try count(in: record.id.account, from: record.current.settings.tier, to: nil, in: &txn)
+        try updateCounts(in: record.id.account, from: record.current.settings.tier, to: nil, in: &txn)
         let removed = ChangedParameter(index: index, changedAt: mutation.at, id: record.id, tags: record.tags, state: nil)
-        try remember(removed: removed, number: record.number, in: &txn)
+        try recordRemoval(removed: removed, number: record.number, in: &txn)
     }
 
-    /// Moves a parameter from one tier to another. Nil stands for no parameter.
-    private mutating func count(in account: AccountID, from old: ParameterTier?, to new: ParameterTier?, in txn: inout WriteTransaction) throws {
+    /// Moves one parameter between the tier counts. A nil `old` means creation, and a nil `new` means deletion.
+    private mutating func updateCounts(in account: AccountID, from old: ParameterTier?, to new: ParameterTier?, in txn: inout WriteTransaction) throws {
         guard old != new else { return }
         var counts = try store.parameterCounts(of: account, in: txn)
         if let new {
@@ -156,10 +156,10 @@ extension Transition {
 }
 
 extension [Tag] {
-    /// A key that is there keeps its place, and gets the last of its values.
+    /// Merges in `tags`. An existing key keeps its position and gets the last value given for it.
     func setting(_ tags: [Tag]) -> [Tag] {
         tags.reduce(into: self) { all, tag in
-            if let place = all.firstIndex(where: { $0.key == tag.key }) { all[place] = tag } else { all.append(tag) }
+            if let index = all.firstIndex(where: { $0.key == tag.key }) { all[index] = tag } else { all.append(tag) }
         }
     }
 }

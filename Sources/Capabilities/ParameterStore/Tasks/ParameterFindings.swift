@@ -2,7 +2,8 @@ internal import LMDB
 internal import Operator
 internal import State
 
-/// Coming expirations, notifications for as long as their cause lasts, and tiers that are nearly full. Only the listed parameters are read.
+/// Reports upcoming expirations, notifications whose cause persists, and nearly full tiers. Only the parameters that
+/// are listed are read.
 struct ParameterFindings {
     static let codes = Set(PolicyGroup.Notice.allCases.map(\.code))
 
@@ -18,11 +19,11 @@ struct ParameterFindings {
             for case .notice(_, let account) in index.entries.keys where scope.includes(account) { accounts.insert(account) }
             var findings: [Finding] = []
             for notice in PolicyGroup.Notice.allCases {
-                var room = scope.listedInAllMax
+                var remaining = scope.listedTotalMax
                 for account in accounts.sorted() {
                     let due = index.entries(of: .notice(notice, account), before: now)
-                    let listed = due.prefix(min(room, scope.listedMax))
-                    room -= listed.count
+                    let listed = due.prefix(min(remaining, scope.listedMax))
+                    remaining -= listed.count
                     for entry in listed {
                         if let record = try store.parameter(at: entry.key.span.bytes, in: txn) {
                             findings.append(finding(notice, record, entry.time))
@@ -30,7 +31,7 @@ struct ParameterFindings {
                     }
                     guard due.count > listed.count else { continue }
                     let rest = Finding(notice.code, notice.severity, owner: .account(account), text: "", advice: "", isConfidential: true)
-                    findings.append(rest.andMore(due.count - listed.count))
+                    findings.append(rest.overflow(due.count - listed.count))
                 }
             }
             return findings

@@ -1,21 +1,23 @@
 internal import LMDB
 internal import State
 
-/// Orders parameters by the times of their policies. The order is in memory only, since a key in LMDB would show the time.
+/// Indexes parameters by the due times of their policies. The index is in memory only, since an LMDB key would expose
+/// the time in plaintext.
 enum PolicyGroup: RowGroup {
     enum Notice: CaseIterable {
         case expiresSoon
         case unchanged
     }
 
-    /// By the first policy that has not acted yet.
+    /// Ordered by the earliest policy that has not fired yet.
     case pending
-    /// By the time of the deletion.
+    /// Ordered by expiration time.
     case expiration
-    /// By the time from which the notice holds.
+    /// Ordered by the time from which the notice applies.
     case notice(Notice, AccountID)
 
-    /// An expiration is announced for the last quarter of the version's life, but not for longer than this, unless a notification asks for more.
+    /// An expiration is reported during the last quarter of the version's lifetime, but for at most this long, unless a
+    /// notification policy asks for earlier notice.
     private static let noticeMillisecondsMax: Int64 = 7 * 86_400_000
 
     static let table = TableDescription.parameterPolicies

@@ -3,7 +3,8 @@ internal import Crypto
 internal import Glibc
 internal import JSON
 
-/// What a value must look like when it is written. Every value is read as text. The numbers are stored.
+/// The format that a value must have when it is written. Every value is read back as text. The raw values are stored,
+/// so they must not change.
 enum DataType: UInt8, CaseIterable, Sendable {
     case text = 1
     case image, integration, region, accountID, boolean, integer, float, binary, hostname, email, ipv4Address, ipv6Address, url, json, jsonc
@@ -29,16 +30,16 @@ enum DataType: UInt8, CaseIterable, Sendable {
         }
     }
 
-    /// - Parameter isList: Each item of a StringList must fit then.
-    func admits(_ value: SecretBytes, isList: Bool) -> Bool {
+    /// - Parameter isList: True for a StringList, each of whose items must be valid.
+    func accepts(_ value: SecretBytes, isList: Bool) -> Bool {
         value.withUnsafeBytes { bytes in
-            guard isList else { return admits(bytes) }
-            return bytes.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false).allSatisfy { admits(.init(rebasing: $0)) }
+            guard isList else { return accepts(bytes) }
+            return bytes.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false).allSatisfy { accepts(.init(rebasing: $0)) }
         }
     }
 
-    private func admits(_ text: UnsafeRawBufferPointer) -> Bool {
-        func matches(_ pattern: String) -> Bool { JavaPattern(pattern)?.verdict(on: text) == .matches }
+    private func accepts(_ text: UnsafeRawBufferPointer) -> Bool {
+        func matches(_ pattern: String) -> Bool { JavaPattern(pattern)?.match(on: text) == .matches }
         // RFC 1123, section 2.1.
         let host = #"(?=.{1,253}\z)(?:(?!-)[A-Za-z0-9-]{1,63}(?<!-)(?:\.|\z))+"#
         return switch self {
@@ -67,31 +68,31 @@ enum DataType: UInt8, CaseIterable, Sendable {
             && terminated.withUnsafeBytes { inet_pton(family, $0.assumingMemoryBound(to: CChar.self).baseAddress, &address) } == 1
     }
 
-    /// With blanks in place of comments, and of commas before a closing bracket. Nil if a comment has no end.
+    /// Replaces comments and trailing commas with spaces. Returns nil if a comment is unterminated.
     private static func withoutComments(_ text: UnsafeRawBufferPointer) -> SecretBytes? {
         var isComplete = true
         let json = SecretBytes(count: text.count) { json in
             json.copyMemory(from: text)
-            var (place, isInString, comma) = (0, false, Int?.none)
-            func isAt(_ word: String) -> Bool { place < text.count && text[place...].starts(with: word.utf8) }
+            var (offset, isInString, comma) = (0, false, Int?.none)
+            func isAt(_ word: String) -> Bool { offset < text.count && text[offset...].starts(with: word.utf8) }
             func blank(_ count: Int) {
-                for _ in 0..<count { (json[place], place) = (UInt8(ascii: " "), place + 1) }
+                for _ in 0..<count { (json[offset], offset) = (UInt8(ascii: " "), offset + 1) }
             }
-            while place < text.count {
+            while offset < text.count {
                 if isInString {
                     isInString = !isAt("\"")
-                    place += isAt("\\") ? 2 : 1
+                    offset += isAt("\\") ? 2 : 1
                 } else if isAt("//") {
-                    while place < text.count, !isAt("\n") { blank(1) }
+                    while offset < text.count, !isAt("\n") { blank(1) }
                 } else if isAt("/*") {
                     blank(2)
-                    while place < text.count, !isAt("*/") { blank(1) }
+                    while offset < text.count, !isAt("*/") { blank(1) }
                     if isAt("*/") { blank(2) } else { isComplete = false }
                 } else {
                     if let comma, isAt("]") || isAt("}") { json[comma] = UInt8(ascii: " ") }
-                    if text[place] > UInt8(ascii: " ") { comma = isAt(",") ? place : nil }
+                    if text[offset] > UInt8(ascii: " ") { comma = isAt(",") ? offset : nil }
                     isInString = isAt("\"")
-                    place += 1
+                    offset += 1
                 }
             }
         }

@@ -1,6 +1,7 @@
-/// Rewrites a pattern of `java.util.regex` for PCRE2. What both read alike stays as it is, and PCRE2 finds the syntax errors.
+/// Translates a `java.util.regex` pattern for PCRE2. Syntax that both interpret alike is left unchanged, and PCRE2
+/// detects the syntax errors.
 struct JavaPatternTranslator {
-    /// Java's names of the POSIX classes. PCRE2 has them in lower case, and within a class only.
+    /// Java's names for the POSIX classes. In PCRE2 they are lower case and valid only inside a character class.
     private static let posixClasses: Set = [
         "Lower", "Upper", "ASCII", "Alpha", "Digit", "Alnum", "Punct", "Graph", "Print", "Blank", "Cntrl", "XDigit", "Space",
     ]
@@ -9,23 +10,23 @@ struct JavaPatternTranslator {
         "Letter": "L", "Digit": "Nd", "Punctuation": "P", "Control": "Cc", "javaLowerCase": "Lowercase", "javaUpperCase": "Uppercase",
         "javaLetter": "L", "javaDigit": "Nd",
     ]
-    /// PCRE2 has no blocks. By name in lower case, without separators.
+    /// Unicode blocks, which PCRE2 does not support. Keyed by name in lower case, without separators.
     private static let blocks: [String: ClosedRange<UInt32>] = [
         "basiclatin": 0...0x7F, "latin1supplement": 0x80...0xFF, "latinextendeda": 0x100...0x17F, "latinextendedb": 0x180...0x24F,
         "greek": 0x370...0x3FF, "cyrillic": 0x400...0x4FF, "hebrew": 0x590...0x5FF, "arabic": 0x600...0x6FF, "hiragana": 0x3040...0x309F,
         "katakana": 0x30A0...0x30FF, "cjkunifiedideographs": 0x4E00...0x9FFF,
     ]
-    /// PCRE2 copies a group once for each repetition. From this count on, the group is called as a subroutine instead.
+    /// PCRE2 copies a group once for each repetition. Above this count, the group is called as a subroutine instead.
     private static let copiesMax = 32
-    /// Of a lookbehind whose length varies.
+    /// Maximum number of alternatives that a variable-length lookbehind is expanded to.
     private static let alternativesMax = 64
 
     private var rest: Substring.UnicodeScalarView
-    /// Characters, classes, groups, quantifiers and bars, of the whole pattern and of each open group.
+    /// A stack with the whole pattern and each open group. Items are characters, classes, groups, quantifiers and `|`.
     private var levels: [(opening: String, items: [String])] = [("", [])]
     private var usesUnicodeClasses = false
     private var subroutineCount = 0
-    /// A subroutine is a group of its own, and would change the numbers.
+    /// A subroutine adds a capture group, which would change the numbers that backreferences use.
     private let hasBackreference: Bool
 
     init(_ text: String) {
@@ -49,7 +50,7 @@ struct JavaPatternTranslator {
                 guard let escape = escape(isInClass: false) else { return nil }
                 append(escape.text)
             } else {
-                append(takeCount()?.text ?? String(rest.removeFirst()))
+                append(takeQuantifier()?.text ?? String(rest.removeFirst()))
             }
         }
         return (usesUnicodeClasses ? "(*UCP)" : "") + levels.map { $0.opening + $0.items.joined() }.joined()
@@ -63,14 +64,14 @@ struct JavaPatternTranslator {
         return true
     }
 
-    private mutating func takeCount() -> (text: String, range: ClosedRange<Int>)? {
-        guard rest.first == "{", let end = rest.prefix(16).firstIndex(of: "}"), let range = Self.count(String(rest[...end])) else { return nil }
+    private mutating func takeQuantifier() -> (text: String, range: ClosedRange<Int>)? {
+        guard rest.first == "{", let end = rest.prefix(16).firstIndex(of: "}"), let range = Self.repetitionRange(String(rest[...end])) else { return nil }
         defer { rest = rest[end...].dropFirst() }
         return (String(rest[...end]), range)
     }
 
-    /// `{2}`, `{2,5}` or `?`.
-    private static func count(_ text: String) -> ClosedRange<Int>? {
+    /// Parses a bounded quantifier: `{2}`, `{2,5}` or `?`.
+    private static func repetitionRange(_ text: String) -> ClosedRange<Int>? {
         if text == "?" { return 0...1 }
         let numbers = text.dropFirst().dropLast().split(separator: ",", omittingEmptySubsequences: false).map { UInt16($0).map(Int.init) }
         guard text.hasPrefix("{"), numbers.count <= 2, let low = numbers[0], let high = numbers[numbers.count - 1], low <= high else { return nil }
@@ -79,13 +80,15 @@ struct JavaPatternTranslator {
 
     // MARK: Groups
 
-    /// After the parenthesis. Flags without a group come whole.
+    /// Consumes the group prefix that follows `(`. Inline flags without a group, such as `(?i)`, are returned with
+    /// their closing parenthesis.
     private mutating func groupOpening() -> String {
         if let kind = ["?<=", "?<!", "?=", "?!", "?>"].first(where: { take($0) }) { return "(" + kind }
         let flags = rest.dropFirst().prefix { "idmsuxU-".unicodeScalars.contains($0) }
         guard rest.first == "?", let end = rest[flags.endIndex...].first, end == ")" || end == ":" else { return "(" }
         rest = rest[flags.endIndex...].dropFirst()
-        // In PCRE2, `U` would make quantifiers lazy, and letter case is always Unicode's.
+        // Drop the flags that differ: in PCRE2, `U` would make quantifiers lazy, and case folding is always
+        // Unicode-aware.
         if flags.prefix(while: { $0 != "-" }).contains("U") { usesUnicodeClasses = true }
         return "(?\(String(flags).filter { !"duU".contains($0) })\(end)"
     }
@@ -93,8 +96,8 @@ struct JavaPatternTranslator {
     private mutating func closeGroup() {
         let (opening, items) = levels.removeLast()
         let isLookbehind = opening == "(?<=" || opening == "(?<!"
-        let group = opening + (isLookbehind ? Self.ofFixedLengths(items) ?? items.joined() : items.joined()) + ")"
-        guard let count = takeCount() else { return append(group) }
+        let group = opening + (isLookbehind ? Self.expandToFixedLengths(items) ?? items.joined() : items.joined()) + ")"
+        guard let count = takeQuantifier() else { return append(group) }
         guard count.range.upperBound > Self.copiesMax, !hasBackreference else {
             append(group)
             return append(count.text)
@@ -105,12 +108,12 @@ struct JavaPatternTranslator {
     }
 
     /// PCRE2 needs a fixed length for each alternative of a lookbehind, so `a{1,3}` becomes `a{1}|a{2}|a{3}`.
-    private static func ofFixedLengths(_ items: [String]) -> String? {
+    private static func expandToFixedLengths(_ items: [String]) -> String? {
         var all: [String] = []
         for branch in items.split(separator: "|", omittingEmptySubsequences: false) {
             var variants = [""]
             for item in branch {
-                let range = count(item)
+                let range = repetitionRange(item)
                 guard variants.count * (range?.count ?? 1) + all.count <= alternativesMax else { return nil }
                 variants = variants.flatMap { start in range?.map { "\(start){\($0)}" } ?? [start + item] }
             }
@@ -122,7 +125,7 @@ struct JavaPatternTranslator {
     // MARK: Classes and escapes
 
     private mutating func characterClass() -> String? {
-        // A bracket at the start of a class stands for itself.
+        // A `]` at the start of a class is a literal.
         var text = ["[^]", "[]", "[^", "["].first { take($0) } ?? ""
         while let next = rest.first {
             if take("[") || take("&&") { return nil }
@@ -132,7 +135,7 @@ struct JavaPatternTranslator {
                 continue
             }
             guard let escape = escape(isInClass: true) else { return nil }
-            // A hyphen after a set of characters begins no range in Java, and is an error in PCRE2.
+            // A hyphen after a predefined class is a literal in Java but an error in PCRE2, so escape it.
             text += escape.text + (escape.isSet && take("-") ? "\\-" : "")
         }
         return text
@@ -160,7 +163,7 @@ struct JavaPatternTranslator {
             return take("}") ? (Self.property(String(name), isNegated: isNegated, isInClass: isInClass), true) : nil
         }
         let letter = rest.dropFirst().first
-        // `\pL` has a name of one letter.
+        // The form `\pL` has a one-letter property name.
         let text = String(rest.prefix(letter == "p" || letter == "P" ? 3 : 2))
         rest = rest.dropFirst(text.unicodeScalars.count)
         return (text, letter.map("dDhHpPsSvVwW".unicodeScalars.contains) ?? false)

@@ -4,16 +4,16 @@ internal import Keyring
 internal import LMDB
 internal import State
 
-/// A value as it is replicated and stored, whatever its type. No other file of the module has a value encrypted or opened.
+/// A value of any type in the encrypted form that is replicated and stored. All of the module's encryption and
+/// decryption of values is in this file.
 enum ParameterValue: Equatable, Sendable {
-    /// Under a data key of its own, as the value of a secret.
+    /// Encrypted with its own data key, like the value of a secret.
     case underDefaultKey(EncryptedValue)
-    /// What KMS's Encrypt makes of it, with ``EncryptionContext/init(parameter:)``.
+    /// The output of KMS Encrypt, with ``EncryptionContext/init(parameter:)`` as the context.
     case underKMSKey(reference: String, blob: [UInt8])
 
-    /// - Parameters:
-    ///   - time: That of the mutation which will carry the value.
-    ///   - material: Of a KMS key that the caller may use; nil for the default key.
+    /// - Parameter time: The time of the mutation that will carry the value.
+    /// - Parameter material: The material of a KMS key that the caller may use; nil for the default key.
     init(encrypting plaintext: SecretBytes, for arn: String, at time: Timestamp, under material: KeyMaterial?, _ keyring: Keyring) {
         if let material {
             self = .underKMSKey(reference: material.reference, blob: material.encrypt(plaintext, context: EncryptionContext(parameter: arn).texts))
@@ -29,10 +29,10 @@ enum ParameterValue: Equatable, Sendable {
         }
     }
 
-    /// Nil for the default key.
+    /// The KMS key generation that encrypted the value; nil for the default key.
     var generation: KeyGeneration? { if case .underKMSKey(let reference, _) = self { KeyGeneration(reference: reference) } else { nil } }
 
-    /// What a read without decryption shows. A rotation of the cluster's keys does not change it.
+    /// The bytes that a read without decryption returns. Rotating the cluster's keys does not change them.
     var ciphertext: [UInt8] {
         switch self {
         case .underDefaultKey(let value): Array(value.ciphertext)
@@ -42,7 +42,7 @@ enum ParameterValue: Equatable, Sendable {
 }
 
 extension ParameterVersion {
-    /// - Parameter material: That of the value's ``ParameterValue/generation``.
+    /// - Parameter material: The material of the value's ``ParameterValue/generation``.
     func plaintext(of arn: String, under material: KeyMaterial?, _ keyring: Keyring) throws(KeyringError) -> SecretBytes {
         switch value {
         case .underDefaultKey(let value): return try keyring.decrypt(value, for: ValueContext(parameter: arn, createdAt: createdAt))
@@ -52,9 +52,9 @@ extension ParameterVersion {
         }
     }
 
-    /// Brings the data key under the cluster's keys in use. A KMS key's material is brought there by itself.
-    fileprivate mutating func renewDataKey(of id: ParameterID, in step: Transition) throws {
-        guard case .underDefaultKey(let old) = value, step.isOld(old.wrappedDataKey.span.bytes) else { return }
+    /// Rewraps the data key under the cluster's current keys. KMS key material is rewrapped separately.
+    fileprivate mutating func rewrapDataKey(of id: ParameterID, in step: Transition) throws {
+        guard case .underDefaultKey(let old) = value, step.isWrappedUnderOldTerm(old.wrappedDataKey.span.bytes) else { return }
         let context = ValueContext(parameter: id.arn(in: step.store.scope), createdAt: createdAt)
         value = .underDefaultKey(try step.store.keyring.rewrap(old, for: context, term: step.keyTerm))
     }
@@ -65,29 +65,30 @@ extension EncryptionContext {
 }
 
 extension ValueContext {
-    /// The number of a version is not known until it is applied. The sealed row binds the value to that.
+    /// The version ID is empty because a version's number is not known until it is applied. The sealed row binds the
+    /// value to that number.
     fileprivate init(parameter arn: String, createdAt: Timestamp) {
         self.init(arn: arn, versionID: "", kind: .string, createdAtMilliseconds: createdAt.millisecondsSince1970)
     }
 }
 
-/// The data keys of values in a rotation of the cluster's keys.
+/// Rewraps the data keys of values during a rotation of the cluster's keys.
 extension SweepRule {
-    static let parameters = renewing(.parameters) { row, step, bytes in
+    static let parameters = rewrapping(.parameters) { row, step, bytes in
         var record = try ParameterRecord(decoding: row.span.bytes)
-        try record.current.renewDataKey(of: record.id, in: step)
+        try record.current.rewrapDataKey(of: record.id, in: step)
         record.encode(to: &bytes)
     }
 
-    static let parameterVersions = renewing(.parameterVersions) { row, step, bytes in
+    static let parameterVersions = rewrapping(.parameterVersions) { row, step, bytes in
         guard row != OlderVersion.lostRow else { return bytes += row }
         var older = try OlderVersion(decoding: row.span.bytes)
-        try older.version.renewDataKey(of: older.id, in: step)
+        try older.version.rewrapDataKey(of: older.id, in: step)
         older.encode(to: &bytes)
     }
 
-    private static func renewing(_ table: SweptTable, _ renew: @escaping @Sendable ([UInt8], Transition, inout [UInt8]) throws -> Void) -> SweepRule {
-        SweepRule(table, letsReadsPass: true) { row, transition, txn in
+    private static func rewrapping(_ table: SweptTable, _ renew: @escaping @Sendable ([UInt8], Transition, inout [UInt8]) throws -> Void) -> SweepRule {
+        SweepRule(table, allowsConcurrentReads: true) { row, transition, txn in
             try transition.reseal(row, in: &txn) { plaintext, step in
                 var bytes: [UInt8] = []
                 try renew(plaintext, step, &bytes)
@@ -98,9 +99,9 @@ extension SweepRule {
 }
 
 extension StateStore {
-    /// Decrypts one value, to prove that it can be.
+    /// Decrypts one value to verify that it is readable.
     ///
-    /// - Returns: False for a value under a KMS key that does not exist.
+    /// - Returns: False if the value's KMS key does not exist.
     func checkValue(of version: ParameterVersion, in record: ParameterRecord, _ txn: borrowing some Transaction & ~Copyable) throws -> Bool {
         var material: KeyMaterial?
         if let generation = version.value.generation {
@@ -112,7 +113,7 @@ extension StateStore {
     }
 
     /// Decrypts every version of every parameter.
-    func openAllParameters() throws -> TableCheck {
+    func verifyAllParameters() throws -> TableCheck {
         var check = TableCheck(rowCount: 0, valueCount: 0, lostValueCount: 0)
         try environment.read { txn in
             try tables.parameters.raw.forEach(in: txn) { key, sealed in

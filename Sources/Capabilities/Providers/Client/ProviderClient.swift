@@ -6,7 +6,7 @@ internal import Keyring
 internal import NIOCore
 internal import TLS
 
-/// What a provider has answered. It is no redirect.
+/// An identity provider's HTTP response. It is never a redirect.
 package struct ProviderAnswer: Sendable {
     package let status: Int
     package let body: SecretBytes
@@ -15,15 +15,16 @@ package struct ProviderAnswer: Sendable {
     package var json: JSONValue? { (try? JSONReader.read(body.bytes)).flatMap { $0.kind == .object ? $0 : nil } }
 }
 
-/// The only way by which a node calls an identity provider: HTTPS to an address of its rule, one request on a connection, and no redirects.
+/// The only way in which a node calls an identity provider: HTTPS to an address that its rule allows, one request per
+/// connection, and no redirects.
 struct ProviderClient: Sendable {
-    /// For a whole request, from the look-up of the name to the last byte. AWS gives providers as long.
-    static let patienceSeconds: Int64 = 5
+    /// The timeout for a whole request, from DNS lookup to the last byte. AWS allows providers the same time.
+    static let timeoutSeconds: Int64 = 5
     static let answerByteCountMax = 256 << 10
 
     let rule: ProviderRule
 
-    /// Gets what the provider publishes: its discovery document or its keys.
+    /// Fetches a document that the provider publishes: its discovery document or its key set.
     func document(at url: String) async throws(ProviderFailure) -> String {
         let answer = try await send(to: url, authorization: try bearerToken().map { "Bearer \($0)" }, form: nil)
         guard answer.status == 200 else {
@@ -33,14 +34,14 @@ struct ProviderClient: Sendable {
         return answer.body.revealed
     }
 
-    /// POST with a form, and GET without.
+    /// Sends a POST if there is a form, and otherwise a GET.
     func send(to text: String, authorization: String?, form: [(name: String, value: String)]?) async throws(ProviderFailure) -> ProviderAnswer {
-        let url = try rule.admit(text)
+        let url = try rule.requireAllowed(text)
         // Kubernetes answers 406 unless the type of a key set is accepted (RFC 7517, section 8.5).
         let types = "application/json, application/jwk-set+json"
         var headers = [(name: "host", value: url.endpoint.hostHeader), ("accept", types), ("user-agent", "conclave")]
         if let authorization {
-            // An access token is the provider's text.
+            // An access token comes from the provider, so it may contain any characters.
             guard authorization.utf8.allSatisfy({ (0x20...0x7E).contains($0) }) else {
                 throw ProviderFailure(.badAnswer, "the credentials for \(text) have characters that no HTTP header can carry")
             }
@@ -48,13 +49,13 @@ struct ProviderClient: Sendable {
         }
         if form != nil { headers.append(("content-type", "application/x-www-form-urlencoded")) }
         let body = form.map { $0.map { "\($0.name.percentEncoded)=\($0.value.percentEncoded)" }.joined(separator: "&") }
-        let answer: ClusterAnswer
-        switch await Self.inTime({ [headers] in try await exchange(with: url, headers: headers, body: body) }) {
+        let answer: ClientResponse
+        switch await Self.withTimeout({ [headers] in try await exchange(with: url, headers: headers, body: body) }) {
         case .success(let received)?: answer = received
         case .failure(let error as ClientFailure)? where error.isTooLong:
             throw ProviderFailure(.badAnswer, "\(text) answers with more than \(Self.answerByteCountMax >> 10) KiB")
         case .failure(let error)?: throw ProviderFailure(.unreachable, "\(error)")
-        case nil: throw ProviderFailure(.unreachable, "no answer from \(url.endpoint.url) within \(Self.patienceSeconds) seconds")
+        case nil: throw ProviderFailure(.unreachable, "no answer from \(url.endpoint.url) within \(Self.timeoutSeconds) seconds")
         }
         guard !(300..<400).contains(answer.status) else {
             throw ProviderFailure(.badAnswer, "\(text) answers with a redirect (status \(answer.status)), and nodes follow none")
@@ -62,10 +63,10 @@ struct ProviderClient: Sendable {
         return ProviderAnswer(status: answer.status, body: answer.body)
     }
 
-    private func exchange(with url: HTTPSURL, headers: [(name: String, value: String)], body: String?) async throws -> ClusterAnswer {
+    private func exchange(with url: HTTPSURL, headers: [(name: String, value: String)], body: String?) async throws -> ClientResponse {
         let connection = try await HTTPSConnection.open(
             url.endpoint, dialing: url.endpoint.address.host, context: try TLSContext.apiClient(trusting: rule.authorities),
-            advice: "give the provider's CA with --ca-file", answerTimeout: .seconds(2 * Self.patienceSeconds),
+            advice: "give the provider's CA with --ca-file", answerTimeout: .seconds(2 * Self.timeoutSeconds),
             answerByteCountMax: Self.answerByteCountMax)
         do {
             try Task.checkCancellation()
@@ -81,16 +82,17 @@ struct ProviderClient: Sendable {
         }
     }
 
-    /// Nil when the time is up. A task group would wait for a connection that is being opened, which no cancellation interrupts.
-    private static func inTime(_ work: @escaping @Sendable () async throws -> ClusterAnswer) async -> Result<ClusterAnswer, any Error>? {
-        let (results, first) = AsyncStream.makeStream(of: Result<ClusterAnswer, any Error>.self)
+    /// Returns nil on timeout. A task group is not used, because it would wait for a pending connect, which
+    /// cancellation does not interrupt.
+    private static func withTimeout(_ work: @escaping @Sendable () async throws -> ClientResponse) async -> Result<ClientResponse, any Error>? {
+        let (results, continuation) = AsyncStream.makeStream(of: Result<ClientResponse, any Error>.self)
         let tasks = [
             Task {
-                do { first.yield(.success(try await work())) } catch { first.yield(.failure(error)) }
+                do { continuation.yield(.success(try await work())) } catch { continuation.yield(.failure(error)) }
             },
             Task {
-                try? await Task.sleep(for: .seconds(patienceSeconds))
-                first.finish()
+                try? await Task.sleep(for: .seconds(timeoutSeconds))
+                continuation.finish()
             },
         ]
         defer { for task in tasks { task.cancel() } }
@@ -98,7 +100,8 @@ struct ProviderClient: Sendable {
         return nil
     }
 
-    /// Read anew for each request: Kubernetes replaces the file. Only a JWT is sent, so that a wrong path gives no other secret away.
+    /// Reads the token file for each request, because Kubernetes replaces it. Only a JWT is sent, so that a wrong path
+    /// cannot leak another secret.
     private func bearerToken() throws(ProviderFailure) -> String? {
         guard let file = rule.tokenFile else { return nil }
         let words: [Substring]

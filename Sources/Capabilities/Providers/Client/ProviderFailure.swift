@@ -1,14 +1,14 @@
 internal import CommandLine
 
-/// Why a node did not get what it asked of an identity provider. The sentence is for the operator, and has no secret.
+/// Why a request to an identity provider failed. The message is for the operator and contains no secrets.
 package struct ProviderFailure: Error, Equatable, CustomStringConvertible {
     package enum Kind: Sendable {
-        /// The operator has not allowed the issuer or the address. Nothing was dialled.
+        /// The operator has not allowed the issuer or the address. No connection was attempted.
         case notAllowed
         case unreachable
-        /// A redirect, an error, too much, or not what was asked for.
+        /// The response was a redirect, an error, too large, or not the expected document.
         case badAnswer
-        /// This node makes as many calls as it may.
+        /// This node has reached its limit on calls.
         case busy
         /// The node cannot read or change the cluster's state.
         case unavailable
@@ -19,10 +19,10 @@ package struct ProviderFailure: Error, Equatable, CustomStringConvertible {
     package let kind: Kind
     package let description: String
 
-    /// - Parameter sentence: May quote a provider, so it is cut and made safe for a terminal.
-    init(_ kind: Kind, _ sentence: String) {
+    /// - Parameter message: May quote a provider, so it is truncated and sanitized for a terminal.
+    init(_ kind: Kind, _ message: String) {
         self.kind = kind
-        description = String(sentence.asOneLine.unicodeScalars.prefix(Self.characterCountMax))
+        description = String(message.asOneLine.unicodeScalars.prefix(Self.characterCountMax))
     }
 
     static func notAllowed(issuer: String) -> Self {

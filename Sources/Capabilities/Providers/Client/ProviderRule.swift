@@ -2,11 +2,11 @@ internal import AWSClient
 internal import Encodings
 internal import Policies
 
-/// What the operator allows for one issuer: where nodes may connect on its behalf, and how.
+/// What the operator allows for one issuer: which addresses nodes may connect to for it, and how.
 ///
-/// Any account's administrator can name an issuer, and an issuer can name any URL. Neither adds to these addresses.
+/// Any account's administrator can name an issuer, and an issuer can name any URL. Neither can extend this allowlist.
 struct ProviderRule: Codable, Equatable, Sendable {
-    /// Most issuers of a region.
+    /// Maximum number of allowed issuers in a region.
     static let countMax = 100
     static let refreshSecondsDefault: Int64 = 300
     static let hostCountMax = 16
@@ -16,35 +16,38 @@ struct ProviderRule: Codable, Equatable, Sendable {
 
     /// The provider's URL.
     var issuer: String
-    /// `HOST:PORT`, besides those of ``issuer`` and ``keysURL``.
+    /// Allowed `HOST:PORT` addresses, in addition to those of ``issuer`` and ``keysURL``.
     var hosts: [String] = []
-    /// PEM; nil for the system's authorities.
+    /// CA certificates in PEM format; nil uses the system's CAs.
     var authorities: String?
-    /// A path on every node. Its token goes with the requests for this issuer's discovery document and keys, and with no others.
+    /// The path of a bearer token file on every node. The token is sent only with requests for this issuer's discovery
+    /// document and keys.
     var tokenFile: String?
-    /// Takes the place of discovery.
+    /// The URL of the key set. If it is set, discovery is skipped.
     var keysURL: String?
     var refreshSeconds = refreshSecondsDefault
-    /// Whether sign-in alone has asked for the rule, which then ends when sign-in no longer uses the issuer.
+    /// Whether the rule exists only for sign-in. Such a rule is removed when sign-in no longer uses the issuer.
     var isImplied = false
 
-    /// The same for all spellings of an issuer; nil for what no rule can have.
+    /// The canonical name of an issuer, which is the same for all its spellings; nil if the issuer is invalid or too
+    /// long.
     static func name(of issuer: String) -> String? { issuer.utf8.count <= issuerByteCountMax ? Issuer(url: issuer)?.name : nil }
 
-    /// Reads `HOST` or `HOST:PORT`.
+    /// Parses `HOST` or `HOST:PORT`.
     static func address(_ text: String) -> NodeAddress? { NodeAddress(text.lowercased()) ?? NodeAddress("\(text.lowercased()):443") }
 
     var discoveryURL: String { "\(issuer.dropLast(issuer.hasSuffix("/") ? 1 : 0))/.well-known/openid-configuration" }
 
-    /// All that may be dialled, each once.
+    /// All addresses that nodes may connect to, without duplicates.
     var addresses: [NodeAddress] {
         let own = [issuer, keysURL].compactMap { $0.flatMap { HTTPSURL($0) }?.endpoint.address.description }
         var seen: Set<NodeAddress> = []
         return (own + hosts).compactMap(Self.address).filter { seen.insert($0).inserted }
     }
 
-    /// Decides whether a node may call a URL. Hosts are compared as text: no name is resolved, and no name stands for those below it.
-    func admit(_ text: String) throws(ProviderFailure) -> HTTPSURL {
+    /// Returns the URL if nodes may call it. Hosts are compared as text: names are not resolved, and a name does not
+    /// cover its subdomains.
+    func requireAllowed(_ text: String) throws(ProviderFailure) -> HTTPSURL {
         guard text.utf8.count <= Self.textByteCountMax, let url = HTTPSURL(text), let address = Self.address(url.endpoint.address.description) else {
             throw ProviderFailure(.notAllowed, "\(issuer) names '\(text.prefix(200))', which is not a URL like https://HOST:PORT/PATH")
         }
@@ -54,9 +57,9 @@ struct ProviderRule: Codable, Equatable, Sendable {
         return url
     }
 
-    /// - Parameter takesShortSchedules: For trying things out.
-    /// - Returns: What is wrong with the rule, in the words of the flags; nil if nothing is.
-    func flaw(takesShortSchedules: Bool) -> String? {
+    /// - Parameter takesShortSchedules: Allows refresh intervals below one minute, for testing.
+    /// - Returns: What is wrong with the rule, in terms of the command-line flags; nil if the rule is valid.
+    func validationError(takesShortSchedules: Bool) -> String? {
         guard Self.name(of: issuer) != nil, issuer.hasPrefix("https://"), HTTPSURL(issuer) != nil else {
             return "the issuer must be a URL of at most 255 characters without a query, like https://gitlab.example.org"
         }

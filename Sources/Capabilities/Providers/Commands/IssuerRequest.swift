@@ -6,7 +6,8 @@ internal import Identities
 internal import Operator
 internal import State
 
-/// What `conclave provider` asks of a running node. The body is an ``AllowedIssuer``, or for `list` an ``AllowedIssuers``; `remove` has none.
+/// The requests that `conclave provider` sends to a running node. The response body is an ``AllowedIssuer``, or
+/// ``AllowedIssuers`` for `list`; `remove` has none.
 enum IssuerRequest: AdminRequest {
     case list
     case allow(ProviderRule)
@@ -14,7 +15,7 @@ enum IssuerRequest: AdminRequest {
     case remove(String)
 
     static var envelope: String? { "issuer" }
-    var patienceSeconds: Int { 60 }
+    var timeoutSeconds: Int { 60 }
 
     var auditFields: AuditFields? {
         switch self {
@@ -34,29 +35,29 @@ enum IssuerRequest: AdminRequest {
     func answer(_ providers: IdentityProviders, on node: NodeContext) async throws -> AdminHandler.Answer {
         let services = try node.services()
         try await services.handle.catchUpUnlessStalled()
-        func shown(_ issuer: String) throws -> AllowedIssuer {
+        func summary(_ issuer: String) throws -> AllowedIssuer {
             try AllowedIssuer(try providers.rule(of: issuer), try providers.record(of: issuer).record, services)
         }
         do {
             switch self {
-            case .list: return AdminHandler.Answer(json: AllowedIssuers(providers: try node.store.providerRecords().map { try shown($1.issuer) }))
+            case .list: return AdminHandler.Answer(json: AllowedIssuers(providers: try node.store.providerRecords().map { try summary($1.issuer) }))
             case .allow(let rule):
-                if let flaw = rule.flaw(takesShortSchedules: services.takesShortSchedules) { throw OperatorError(flaw) }
-                // First, so that a mistake replaces no rule that works.
-                try await providers.allow(rule, published: try await Fetched(by: rule).published)
-                return try await spread(AdminHandler.Answer(json: try shown(rule.issuer)), on: node)
+                if let problem = rule.validationError(takesShortSchedules: services.takesShortSchedules) { throw OperatorError(problem) }
+                // Fetch first, so that a faulty rule does not replace a working one.
+                try await providers.allow(rule, published: try await FetchedProviderDocuments(by: rule).published)
+                return try await afterPropagation(AdminHandler.Answer(json: try summary(rule.issuer)), on: node)
             case .refresh(let issuer):
                 _ = try await providers.refresh(issuer)
-                return try await spread(AdminHandler.Answer(json: try shown(issuer)), on: node)
+                return try await afterPropagation(AdminHandler.Answer(json: try summary(issuer)), on: node)
             case .remove(let issuer):
-                _ = try await services.handle.change(Command(ProviderCommand.remove(try providers.record(of: issuer).name)))
-                return try await spread(AdminHandler.Answer(), on: node)
+                _ = try await services.handle.proposeAndWait(Command(ProviderCommand.remove(try providers.record(of: issuer).name)))
+                return try await afterPropagation(AdminHandler.Answer(), on: node)
             }
         } catch let failure as ProviderFailure { throw OperatorError("\(failure)") }
     }
 
-    private func spread(_ answer: AdminHandler.Answer, on node: NodeContext) async throws -> AdminHandler.Answer {
-        try await node.spread().map { AdminHandler.Answer(error: $0) } ?? answer
+    private func afterPropagation(_ answer: AdminHandler.Answer, on node: NodeContext) async throws -> AdminHandler.Answer {
+        try await node.waitForPropagation().map { AdminHandler.Answer(error: $0) } ?? answer
     }
 }
 
@@ -73,12 +74,13 @@ struct AllowedIssuer: Codable {
     let keysUrl: String?
     let refreshSeconds: Int64
     let onlyForSignIn: Bool
-    /// Their names.
+    /// The IDs of the fetched keys.
     let keys: [String]
     let fetchedAt: String?
     let stale: Bool
     let failure: String?
-    /// ARNs of the accounts' providers of this issuer that do not use the fetched keys, because they have registered ones.
+    /// ARNs of this issuer's providers, in any account, that have registered keys and therefore do not use the fetched
+    /// ones.
     let withRegisteredKeys: [String]
 
     init(_ rule: ProviderRule, _ record: ProviderRecord, _ services: Services) throws {

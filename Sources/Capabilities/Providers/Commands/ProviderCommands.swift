@@ -22,7 +22,7 @@ struct ProviderCommands: AsyncParsableCommand {
         @OptionGroup var node: RunningNode
 
         func run() async throws {
-            let json = try node.ask(IssuerRequest.list)
+            let json = try node.sendRequest(IssuerRequest.list)
             if node.format == .json { return FileHandles.print(json) }
             let providers = try JSONText.value(AllowedIssuers.self, from: json).providers
             FileHandles.print(providers.isEmpty ? "No provider is allowed, so nodes fetch no keys.\n" : providers.map(\.text).joined(separator: "\n"))
@@ -50,12 +50,13 @@ struct ProviderCommands: AsyncParsableCommand {
         var every = "\(ProviderRule.refreshSecondsDefault / 60)m"
 
         func run() async throws {
-            let reach = try options.reach()
+            let settings = try options.connectionSettings()
             let rule = ProviderRule(
-                issuer: issuer, hosts: reach.hosts, authorities: reach.authorities, tokenFile: tokenFile, keysURL: keysUrl,
-                refreshSeconds: try Duration.seconds(every))
-            // The node decides about the interval. The rest must be small enough to reach the node.
-            if let flaw = rule.flaw(takesShortSchedules: true) { throw CommandFailure(description: flaw) }
+                issuer: issuer, hosts: settings.hosts, authorities: settings.authorities, tokenFile: tokenFile, keysURL: keysUrl,
+                refreshSeconds: try DurationText.seconds(every))
+            // The node validates the interval's lower limit. The rest is validated here, so that the request is small
+            // enough to reach the node.
+            if let problem = rule.validationError(takesShortSchedules: true) { throw CommandFailure(description: problem) }
             try show(.allow(rule), on: node)
         }
     }
@@ -80,13 +81,13 @@ struct ProviderCommands: AsyncParsableCommand {
         var issuer: String
 
         func run() async throws {
-            _ = try node.ask(IssuerRequest.remove(issuer))
-            node.done("Nodes no longer call the provider, and its fetched keys are deleted.")
+            _ = try node.sendRequest(IssuerRequest.remove(issuer))
+            node.printSuccess("Nodes no longer call the provider, and its fetched keys are deleted.")
         }
     }
 
     private static func show(_ request: IssuerRequest, on node: RunningNode) throws {
-        let json = try node.ask(request)
+        let json = try node.sendRequest(request)
         if node.format == .json { return FileHandles.print(json) }
         FileHandles.print(try JSONText.value(AllowedIssuer.self, from: json).text)
     }

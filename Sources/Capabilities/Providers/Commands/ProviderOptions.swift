@@ -2,11 +2,11 @@ internal import ArgumentParser
 package import CommandLine
 internal import TLS
 
-/// How nodes reach a provider, as the operator gives it.
-package struct ProviderReach: Codable, Equatable, Sendable {
-    /// Besides the issuer's own.
+/// Operator-supplied settings for connecting to a provider.
+package struct ProviderConnectionSettings: Codable, Equatable, Sendable {
+    /// Allowed hosts in addition to the issuer's own.
     package var hosts: [String]
-    /// PEM; nil for the system's authorities.
+    /// CA certificates in PEM format; nil uses the system's CAs.
     var authorities: String?
 }
 
@@ -19,9 +19,9 @@ package struct ProviderOptions: ParsableArguments {
 
     package init() {}
 
-    package func reach() throws(CommandFailure) -> ProviderReach {
-        guard let caFile else { return ProviderReach(hosts: allowHost) }
-        // A private key that lies beside the certificates stays here.
+    package func connectionSettings() throws(CommandFailure) -> ProviderConnectionSettings {
+        guard let caFile else { return ProviderConnectionSettings(hosts: allowHost) }
+        // Copy only the certificates, so that a private key in the same file is never sent.
         let (begin, end) = ("-----BEGIN CERTIFICATE-----", "-----END CERTIFICATE-----")
         var (pem, isInside) = ("", false)
         for line in try TextFile.readPEM(caFile).split(whereSeparator: \.isNewline).map({ String($0).trimmed }) {
@@ -32,6 +32,6 @@ package struct ProviderOptions: ParsableArguments {
         guard !pem.isEmpty, (try? TLSContext.apiClient(trusting: pem)) != nil else {
             throw CommandFailure(description: "'\(caFile)' holds no PEM certificates; give --ca-file the certificate of the provider's CA")
         }
-        return ProviderReach(hosts: allowHost, authorities: pem)
+        return ProviderConnectionSettings(hosts: allowHost, authorities: pem)
     }
 }

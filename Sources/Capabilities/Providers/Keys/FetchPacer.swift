@@ -1,45 +1,44 @@
 internal import Synchronization
 
-/// Limits the fetches that callers without credentials can cause, on one node. Safe from any thread.
+/// Rate-limits the key fetches that unauthenticated callers can trigger on one node. Thread-safe.
 ///
-/// A caller waits for the next fetch that *begins* after it came: one that is under way may be older than the caller's key. And a caller is
-/// delayed instead of refused, so that forged tokens cannot use up the fetch which a new key needs.
+/// A caller waits for the next fetch that *starts* after it arrived, since a fetch in progress may predate the caller's
+/// key. Callers are delayed rather than rejected, so that forged tokens cannot use up the fetch that a new key needs.
 final class FetchPacer: Sendable {
     typealias Fetch = Task<Result<Void, ProviderFailure>, Never>
 
-    private struct Lane {
-        /// The fetch that has not begun yet.
+    private struct IssuerQueue {
+        /// The fetch that has not started yet.
         var next: Fetch?
         var waitingCount = 0
-        /// The fetch that began last, and when.
+        /// The most recently started fetch, and its start time.
         var last: (fetch: Fetch, began: ContinuousClock.Instant)?
     }
 
-    private let pause: Duration
-    private let spacing: Duration
+    private let issuerInterval: Duration
+    private let globalInterval: Duration
     private let waitingCountMax: Int
-    /// By the names of allowed issuers, so strangers add none.
-    private let lanes = Mutex<[String: Lane]>([:])
-    private let freeAt = Mutex(ContinuousClock.now)
+    /// Keyed by the names of allowed issuers, so unauthenticated callers cannot add entries.
+    private let queues = Mutex<[String: IssuerQueue]>([:])
+    private let nextStartAt = Mutex(ContinuousClock.now)
 
-    /// - Parameters:
-    ///   - pause: Between the beginnings of two fetches for one issuer.
-    ///   - spacing: Between the beginnings of any two fetches.
-    ///   - waitingCountMax: Callers that wait for one fetch. Each holds its request.
-    init(pause: Duration = .seconds(5), spacing: Duration = .milliseconds(100), waitingCountMax: Int = 2_048) {
-        (self.pause, self.spacing, self.waitingCountMax) = (pause, spacing, waitingCountMax)
+    /// - Parameter issuerInterval: Minimum time between the starts of two fetches for one issuer.
+    /// - Parameter globalInterval: Minimum time between the starts of any two fetches.
+    /// - Parameter waitingCountMax: Maximum number of callers waiting for one fetch. Each keeps its request in memory.
+    init(issuerInterval: Duration = .seconds(5), globalInterval: Duration = .milliseconds(100), waitingCountMax: Int = 2_048) {
+        (self.issuerInterval, self.globalInterval, self.waitingCountMax) = (issuerInterval, globalInterval, waitingCountMax)
     }
 
-    /// Runs `fetch` when it is the issuer's turn, or shares the run of an earlier caller that still waits.
-    func share(for name: String, _ fetch: @escaping @Sendable () async throws(ProviderFailure) -> Void) async throws(ProviderFailure) {
-        let shared: Fetch? = lanes.withLock { lanes in
-            var lane = lanes[name] ?? Lane()
-            guard lane.waitingCount < waitingCountMax else { return nil }
-            // Detached: the fetch belongs to no caller's audit record.
-            lane.next = lane.next ?? Task.detached { [last = lane.last] in await self.run(fetch, for: name, after: last) }
-            lane.waitingCount += 1
-            lanes[name] = lane
-            return lane.next
+    /// Runs `fetch` when the rate limits allow, or joins an earlier caller's fetch that has not started yet.
+    func runOrJoin(for name: String, _ fetch: @escaping @Sendable () async throws(ProviderFailure) -> Void) async throws(ProviderFailure) {
+        let shared: Fetch? = queues.withLock { byIssuer in
+            var queue = byIssuer[name] ?? IssuerQueue()
+            guard queue.waitingCount < waitingCountMax else { return nil }
+            // The task is detached so that the fetch is not attributed to any caller's audit record.
+            queue.next = queue.next ?? Task.detached { [last = queue.last] in await self.run(fetch, for: name, after: last) }
+            queue.waitingCount += 1
+            byIssuer[name] = queue
+            return queue.next
         }
         guard let shared else { throw ProviderFailure(.busy, "too many calls wait for the keys of \(name)") }
         try await shared.value.get()
@@ -50,15 +49,15 @@ final class FetchPacer: Sendable {
     ) async -> Result<Void, ProviderFailure> {
         if let last {
             _ = await last.fetch.value
-            try? await Task.sleep(until: last.began + pause)
+            try? await Task.sleep(until: last.began + issuerInterval)
         }
-        let turn = freeAt.withLock { freeAt in
-            let turn = max(freeAt, .now)
-            freeAt = turn + spacing
-            return turn
+        let startAt = nextStartAt.withLock { earliest in
+            let startAt = max(earliest, .now)
+            earliest = startAt + globalInterval
+            return startAt
         }
-        try? await Task.sleep(until: turn)
-        lanes.withLock { lanes in lanes[name] = Lane(last: lanes[name]?.next.map { ($0, .now) }) }
+        try? await Task.sleep(until: startAt)
+        queues.withLock { byIssuer in byIssuer[name] = IssuerQueue(last: byIssuer[name]?.next.map { ($0, .now) }) }
         do { return .success(try await fetch()) } catch { return .failure(error) }
     }
 }

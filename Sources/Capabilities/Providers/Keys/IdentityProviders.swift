@@ -4,16 +4,18 @@ package import Logging
 package import State
 internal import Synchronization
 
-/// A node's access to the identity providers that the operator has allowed: their keys, their documents, and calls to them. Safe from any thread.
+/// A node's access to the identity providers that the operator has allowed: their keys, their documents, and calls to
+/// them. Thread-safe.
 ///
-/// Tokens are checked with the keys in the replicated state, so a provider is asked only for a key that the cluster does not have.
+/// Tokens are verified with the keys in the replicated state, so verification contacts a provider only for a key that
+/// the cluster does not have.
 package final class IdentityProviders: Component {
     let handle: StateHandle
     let logger: Logger
     let fetchCounts = Mutex((succeeded: 0, failed: 0))
     private let pacer = FetchPacer()
-    private let allowance = Mutex(CallAllowance())
-    /// By the issuer's name. Read once, for strangers may ask for them.
+    private let callLimiter = Mutex(ProviderCallLimiter())
+    /// Parsed key sets by issuer name. They are cached because unauthenticated requests use them.
     private let keySets = Mutex<[String: JSONWebKeySet]>([:])
 
     package init(handle: StateHandle, logger: Logger) { (self.handle, self.logger) = (handle, logger) }
@@ -25,18 +27,19 @@ package final class IdentityProviders: Component {
 
     // MARK: Keys
 
-    /// The keys to check a token with, if no fetch is needed. It does not block.
+    /// Returns the keys to verify a token with, if no fetch is needed. It does not block.
     ///
-    /// - Returns: Nil if ``keys(for:)`` must ask the provider.
+    /// - Returns: Nil if ``keys(for:)`` must fetch from the provider.
     package func storedKeys(for token: WebIdentityToken) throws(ProviderFailure) -> JSONWebKeySet? {
         try storedKeys(of: token.issuer).flatMap { token.mayHaveNewerKey(than: $0) ? nil : $0 }
     }
 
-    /// The keys of the issuer that a token names. If they lack the token's key, it waits for a fetch; they may still lack that key afterwards.
+    /// Returns the keys of the token's issuer. If the token's key is not among them, it waits for a fetch; the key may
+    /// still be missing afterwards.
     package func keys(for token: WebIdentityToken) async throws(ProviderFailure) -> JSONWebKeySet {
         if let keys = try storedKeys(for: token) { return keys }
-        do { try await fetchInTurn(token.issuer) } catch {
-            // Another node may have been luckier.
+        do { try await fetchRateLimited(token.issuer) } catch {
+            // Another node may have fetched the keys in the meantime.
             guard let keys = try storedKeys(for: token) else { throw error }
             return keys
         }
@@ -44,9 +47,9 @@ package final class IdentityProviders: Component {
         return keys
     }
 
-    /// Checks that `issuer`, exactly as it is spelled, has signed a token for one of the audiences.
+    /// Verifies that `issuer`, exactly as spelled, signed the token for one of the audiences.
     ///
-    /// - Throws: If the keys that would decide cannot be had.
+    /// - Throws: If the issuer's keys cannot be obtained.
     package func verify(
         _ token: WebIdentityToken, of issuer: String, audiences: [String]
     ) async throws(ProviderFailure) -> Result<WebIdentity, WebIdentityFailure> {
@@ -66,43 +69,44 @@ package final class IdentityProviders: Component {
 
     // MARK: Endpoints
 
-    /// The discovery document that was fetched last. Only the first one is waited for.
-    package func discovery(of issuer: String) async throws(ProviderFailure) -> Discovery {
+    /// Returns the most recently fetched discovery document. It waits for a fetch only if there is none yet.
+    package func discovery(of issuer: String) async throws(ProviderFailure) -> DiscoveryDocument {
         let rule = try rule(of: issuer)
-        if rule.keysURL == nil, try record(of: issuer).record.published?.discovery == nil { try await fetchInTurn(issuer) }
+        if rule.keysURL == nil, try record(of: issuer).record.published?.discovery == nil { try await fetchRateLimited(issuer) }
         guard let text = try record(of: issuer).record.published?.discovery else { throw .skipsDiscovery(issuer: issuer) }
-        return try Discovery(text, of: rule)
+        return try DiscoveryDocument(text, of: rule)
     }
 
-    /// Throws unless nodes may call these endpoints of an issuer, as far as its stored document names them. It dials nothing.
-    package func checkEndpoints(of issuer: String, _ endpoints: (Discovery) -> [String?]) throws(ProviderFailure) {
+    /// Throws unless nodes may call these endpoints of an issuer, to the extent that its stored discovery document
+    /// names them. It makes no connection.
+    package func checkEndpoints(of issuer: String, _ endpoints: (DiscoveryDocument) -> [String?]) throws(ProviderFailure) {
         let rule = try rule(of: issuer)
         guard rule.keysURL == nil else { throw .skipsDiscovery(issuer: issuer) }
         guard let text = try record(of: issuer).record.published?.discovery else { return }
-        for case let url? in endpoints(try Discovery(text, of: rule)) { _ = try rule.admit(url) }
+        for case let url? in endpoints(try DiscoveryDocument(text, of: rule)) { _ = try rule.requireAllowed(url) }
     }
 
-    /// Throws unless nodes may call the URL for that issuer. It dials nothing.
-    package func check(_ url: String, of issuer: String) throws(ProviderFailure) { _ = try rule(of: issuer).admit(url) }
+    /// Throws unless nodes may call the URL for this issuer. It makes no connection.
+    package func check(_ url: String, of issuer: String) throws(ProviderFailure) { _ = try rule(of: issuer).requireAllowed(url) }
 
-    /// Calls an endpoint of a provider: POST with a form, and GET without.
+    /// Calls a provider endpoint: POST if there is a form, and otherwise GET.
     ///
-    /// - Parameter authorization: The value of that header.
+    /// - Parameter authorization: The value of the `Authorization` header.
     package func call(
         _ url: String, of issuer: String, authorization: String? = nil, form: [(name: String, value: String)]? = nil
     ) async throws(ProviderFailure) -> ProviderAnswer {
         let client = ProviderClient(rule: try rule(of: issuer))
-        guard allowance.withLock({ $0.begin(at: .now) }) else {
+        guard callLimiter.withLock({ $0.begin(at: .now) }) else {
             throw ProviderFailure(.busy, "this node is making too many calls to identity providers; try again in a moment")
         }
-        defer { allowance.withLock { $0.end() } }
+        defer { callLimiter.withLock { $0.end() } }
         return try await client.send(to: url, authorization: authorization, form: form)
     }
 
     // MARK: The state
 
-    private func fetchInTurn(_ issuer: String) async throws(ProviderFailure) {
-        try await pacer.share(for: try record(of: issuer).name) { () async throws(ProviderFailure) in
+    private func fetchRateLimited(_ issuer: String) async throws(ProviderFailure) {
+        try await pacer.runOrJoin(for: try record(of: issuer).name) { () async throws(ProviderFailure) in
             try await self.fetch(issuer, through: self.handle, recordsAttempt: false)
         }
     }

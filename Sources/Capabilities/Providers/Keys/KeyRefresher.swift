@@ -2,11 +2,11 @@ internal import Logging
 internal import State
 internal import Synchronization
 
-/// Fetches each issuer's keys at its interval, so that a key which the provider has withdrawn stops working.
+/// Periodically fetches each issuer's keys, so that a key that the provider has withdrawn stops working.
 struct KeyRefresher: LeaderTask {
     private static let retrySecondsMax: Int64 = 30
 
-    /// By the issuer's name: when the next attempt may begin. Absent for at once.
+    /// The earliest time of the next attempt, keyed by record revision and issuer name. No entry means immediately.
     private final class Attempts: Sendable {
         let notBefore = Mutex<[String: ContinuousClock.Instant]>([:])
     }
@@ -15,10 +15,10 @@ struct KeyRefresher: LeaderTask {
 
     func run(with state: StateHandle) async {
         let attempts = Attempts()
-        // Each issuer by itself: one that hangs delays no other.
+        // Each issuer has its own task, so that one that hangs does not delay the others.
         await withDiscardingTaskGroup { group in
             while !Task.isCancelled {
-                // A state that cannot be read is a finding already.
+                // An unreadable state is already reported as a finding.
                 for (name, record) in (try? state.store.providerRecords()) ?? [] where record.isDue(at: state.now) {
                     let key = "\(record.revision) \(name)"
                     guard begin(key, in: attempts) else { continue }
@@ -27,17 +27,17 @@ struct KeyRefresher: LeaderTask {
                         attempts.notBefore.withLock { $0[key] = .now + .seconds(min(record.refreshSeconds, Self.retrySecondsMax)) }
                     }
                 }
-                await state.rest(.seconds(1))
+                await state.sleep(.seconds(1))
             }
         }
     }
 
-    /// - Parameter key: Has the record's revision, so that a corrected rule is tried at once.
+    /// - Parameter key: Includes the record's revision, so that a corrected rule is tried immediately.
     private func begin(_ key: String, in attempts: Attempts) -> Bool {
         attempts.notBefore.withLock { notBefore in
             notBefore = notBefore.filter { $0.value > .now }
             guard notBefore[key] == nil else { return false }
-            // Until the attempt ends, which is much sooner.
+            // Blocks other attempts while this one runs. It finishes much sooner, and then replaces this value.
             notBefore[key] = .now + .seconds(600)
             return true
         }

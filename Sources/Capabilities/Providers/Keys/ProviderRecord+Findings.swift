@@ -3,10 +3,10 @@ internal import Operator
 internal import State
 
 extension ProviderRecord {
-    /// So many intervals may pass without a successful fetch before the keys count as stale.
+    /// The number of refresh intervals without a successful fetch after which the keys are stale.
     private static let staleIntervalCount: Int64 = 3
 
-    /// Also after a fetch that a wrong clock has dated ahead.
+    /// Whether a refresh is due. That includes the case where a wrong clock dated the last fetch in the future.
     func isDue(at now: Timestamp) -> Bool {
         guard let fetchedAt, failure == nil else { return true }
         return abs(now.millisecondsSince1970 - fetchedAt.millisecondsSince1970) >= refreshSeconds * 1_000

@@ -4,17 +4,19 @@ internal import Crypto
 internal import LMDB
 internal import State
 
-/// Changes what the cluster knows of an issuer, which each case names by ``ProviderRule/name(of:)``. The mutation's account plays no part.
+/// Changes an issuer's stored rule or keys. Each case names the issuer by ``ProviderRule/name(of:)``. The mutation's
+/// account is ignored.
 ///
-/// `basis` is the ``ProviderRecord/revision`` from before the fetch. With another one the command is refused as expired, so that a slow fetch
-/// neither brings a withdrawn key back nor stores keys that came by a rule which no longer holds.
+/// `basis` is the ``ProviderRecord/revision`` from before the fetch. If the revision has changed, the command is
+/// rejected as expired, so that a slow fetch neither restores a withdrawn key nor stores keys fetched under an outdated
+/// rule.
 enum ProviderCommand: Equatable, Sendable {
-    /// Keys that were fetched by an earlier rule stay, unless new ones come along.
-    case allow(String, ProviderRule, Published?)
-    /// With its keys.
+    /// Sets the rule. Keys fetched under an earlier rule are kept unless new ones are supplied.
+    case allow(String, ProviderRule, PublishedDocuments?)
+    /// Removes the rule and the issuer's keys.
     case remove(String)
-    case store(String, basis: UInt64, Published)
-    /// A fetch has failed, or has brought nothing new.
+    case store(String, basis: UInt64, PublishedDocuments)
+    /// Records a fetch that failed or found no change.
     case attempted(String, basis: UInt64, failure: String?)
 }
 
@@ -75,9 +77,9 @@ extension ProviderCommand: StateCommand {
         }
     }
 
-    var claimsPresent: Bool { true }
+    var requiresConfirmedTime: Bool { true }
     func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
-    func protection(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
 
     func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         switch self {
@@ -88,7 +90,7 @@ extension ProviderCommand: StateCommand {
             }
         case .store(let name, let basis, let published):
             var record = try transition.provider(name, at: basis, in: txn)
-            if record.published?.keySet != published.keySet { transition.note("ProviderKeysChanged", ["issuer": record.issuer]) }
+            if record.published?.keySet != published.keySet { transition.recordSystemEvent("ProviderKeysChanged", ["issuer": record.issuer]) }
             (record.revision, record.published, record.fetchedAt, record.failure) = (transition.index, published, transition.mutation.at, nil)
             try transition.save(record, as: name, in: &txn)
         case .attempted(let name, let basis, let failure):
@@ -100,13 +102,13 @@ extension ProviderCommand: StateCommand {
         return .done
     }
 
-    /// Only `apply` knows whether keys have changed, and notes that itself.
-    func noteActs(of outcome: Outcome, in transition: inout Transition) {}
-    func record(_ outcome: Outcome, in fields: inout AuditFields) {}
+    /// Records nothing here: only `apply` knows whether the keys changed, so it records that system event itself.
+    func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
+    func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }
 
 extension Transition {
-    fileprivate mutating func allow(_ name: String, _ rule: ProviderRule, _ published: Published?, in txn: inout WriteTransaction) throws {
+    fileprivate mutating func allow(_ name: String, _ rule: ProviderRule, _ published: PublishedDocuments?, in txn: inout WriteTransaction) throws {
         let old = try store.providerRecord(name, in: txn)
         guard try old != nil || store.providerNames(in: txn).count < ProviderRule.countMax else { throw StoreFailure.expired }
         let key = ProviderRow.rule.key(name)

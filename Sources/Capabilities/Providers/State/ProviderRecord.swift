@@ -2,25 +2,26 @@ internal import Access
 internal import ByteCodec
 internal import State
 
-/// What a provider has published.
-struct Published: Equatable, Sendable {
-    /// JSON; nil if the rule skips discovery.
+/// The documents that a provider has published, as they are stored.
+struct PublishedDocuments: Equatable, Sendable {
+    /// The discovery document as JSON; nil if the rule skips discovery.
     var discovery: String?
-    /// As ``JSONWebKeySet/text`` has it.
+    /// The key set in the form of ``JSONWebKeySet/text``.
     var keySet: String
 }
 
-/// What the cluster knows of an allowed issuer. It is stored apart from the ``ProviderRule``, whose certificates no check of a token needs.
+/// The fetch state and keys of an allowed issuer. It is stored apart from the ``ProviderRule``, because verifying a
+/// token does not need the rule's CA certificates.
 struct ProviderRecord: Equatable, Sendable {
-    /// These two repeat the rule's.
+    /// `issuer` and `refreshSeconds` are copies of the rule's values.
     var issuer: String
     var refreshSeconds: Int64
-    /// The index of the log at which the rule or ``published`` last changed.
+    /// The log index at which the rule or ``published`` last changed.
     var revision: UInt64
-    /// Nil until a fetch has succeeded. It never expires: a provider's outage stops no token.
-    var published: Published?
+    /// Nil until a fetch has succeeded. It never expires, so a provider outage does not block tokens.
+    var published: PublishedDocuments?
     var fetchedAt: Timestamp?
-    /// Why the last attempt of the leader or the operator failed; nil if it did not.
+    /// Why the last attempt by the leader or the operator failed; nil if it succeeded.
     var failure: String?
 }
 
@@ -36,7 +37,7 @@ extension ByteWriter {
         write(rule.isImplied)
     }
 
-    mutating func write(_ published: Published) {
+    mutating func write(_ published: PublishedDocuments) {
         write(optional: published.discovery) { $0.write($1) }
         write(published.keySet)
     }
@@ -66,8 +67,8 @@ extension ByteReader {
             keysURL: try optionalText(max: textMax), refreshSeconds: try number(), isImplied: try flag())
     }
 
-    mutating func published() throws(DecodingFailure) -> Published {
-        Published(discovery: try optionalText(max: Discovery.byteCountMax), keySet: try text(max: JSONWebKeySet.byteCountMax))
+    mutating func published() throws(DecodingFailure) -> PublishedDocuments {
+        PublishedDocuments(discovery: try optionalText(max: DiscoveryDocument.byteCountMax), keySet: try text(max: JSONWebKeySet.byteCountMax))
     }
 
     mutating func providerRecord() throws(DecodingFailure) -> ProviderRecord {

@@ -3,7 +3,7 @@ internal import Keyring
 internal import LMDB
 internal import State
 
-/// The two rows that an allowed issuer has in the table `cluster`. They do not go to other regions.
+/// The two rows that each allowed issuer has in the `cluster` table. They are not replicated to other regions.
 enum ProviderRow: String {
     case rule = "provider-rule/"
     case record = "provider-keys/"

@@ -12,33 +12,34 @@ extension Call {
         return arn
     }
 
-    /// Its status hangs on the other secret too, so the changes of that are waited for.
+    /// Returns the secret's cross-account replication. The status also depends on the other secret, so this waits for
+    /// changes to that one too.
     package func accountReplication(of record: SecretRecord) throws(APIError) -> Reply<AccountReplication?> {
-        guard let known = try store.ask({ try $0.accountReplication(of: record) }) else { return .now(nil) }
-        return try awsErrors { () throws(StateFailure) in try state.read(known.other.secretKey) { try $0.accountReplication(of: record) } }
+        guard let known = try store.runQuery({ try $0.accountReplication(of: record) }) else { return .now(nil) }
+        return try withAPIErrors { () throws(StateFailure) in try state.read(known.linkedARN.secretKey) { try $0.accountReplication(of: record) } }
     }
 
-    /// See ``AccountReplication/policy``. Call it when the secret has been read.
+    /// See ``AccountReplication/policy``. Call this only after the secret has been read.
     package func managedPolicy(of secret: SecretARN) throws(APIError) -> String? {
         let address = SecretAddress(key: secret.secretKey, suffix: secret.suffix)
-        return try store.ask { store in try store.record(at: address).flatMap { try store.accountReplication(of: $0) } }?.policy
+        return try store.runQuery { store in try store.record(at: address).flatMap { try store.accountReplication(of: $0) } }?.policy
     }
 }
 
 extension AccountReplication {
     package static let policyName = "cross-account-replication"
-    static let acceptance = "secretsmanager:AcceptCrossAccountReplication"
+    static let acceptAction = "secretsmanager:AcceptCrossAccountReplication"
 
-    /// The resource policy that a replica has beside its own; nil for a primary.
+    /// The managed resource policy that a replica has in addition to its own; nil for a primary.
     var policy: String? {
         guard !isPrimary else { return nil }
         return """
-            {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"AWS":"arn:\(other.partition):iam::\(other.account):root"},\
-            "Action":"\(Self.acceptance)","Resource":"*"}]}
+            {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"AWS":"arn:\(linkedARN.partition):iam::\(linkedARN.account):root"},\
+            "Action":"\(Self.acceptAction)","Resource":"*"}]}
             """
     }
 
-    /// As DescribeSecret tells it of a secret of that account.
+    /// Writes the members that DescribeSecret returns for a secret in `account`.
     package func write(of account: AccountID, to json: inout JSONWriter) {
         if isPrimary {
             json.name("CrossAccountReplicas")
@@ -47,20 +48,20 @@ extension AccountReplication {
             json.name("CrossAccountPrimary")
         }
         json.beginObject()
-        json.member(isPrimary ? "ReplicaSecretARN" : "PrimarySecretARN", other.description)
+        json.member(isPrimary ? "ReplicaSecretARN" : "PrimarySecretARN", linkedARN.description)
         if let role { json.member("ReplicationRoleARN", role) }
-        json.member("ReplicationStatus", word)
+        json.member("ReplicationStatus", statusName)
         if case .failed(let result) = status {
-            let scope = ARNScope(partition: other.partition, region: other.region)
+            let scope = ARNScope(partition: linkedARN.partition, region: linkedARN.region)
             json.member(
                 "StatusMessage",
-                "Replication failed: " + result.reason(key: kmsKeyID, at: scope.kmsARN(account: isPrimary ? other.account : account, "")))
+                "Replication failed: " + result.reason(key: kmsKeyID, at: scope.kmsARN(account: isPrimary ? linkedARN.account : account, "")))
         }
         json.endObject()
         if isPrimary { json.endArray() }
     }
 
-    private var word: String {
+    private var statusName: String {
         switch status {
         case .pending: "Pending"
         case .inProgress: "InProgress"

@@ -18,7 +18,7 @@ package enum AssociateCrossAccountReplica: SecretOperation {
         init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
             replicaARN = members.required("CrossAccountReplicaARN", Shapes.secretARN)
-            // The accounts of a cluster are one organization.
+            // The value is ignored, because all accounts in a cluster count as one organization.
             _ = members.optional("ReplicaRestriction", StringShape(oneOf: ["SameOrg", "NoRestriction"]))
             roleARN = members.optional("ReplicationRoleARN", Shapes.roleARN)
         }
@@ -28,8 +28,8 @@ package enum AssociateCrossAccountReplica: SecretOperation {
         key == .passedToService && input.roleARN != nil ? .text(ReplicationRole.service) : nil
     }
 
-    static func alsoNeeds(_ input: Input, _ call: Call) -> [Right] {
-        [Right("secretsmanager:GetSecretValue"), Right("iam:PassRole", on: input.roleARN)].compactMap { $0 }
+    static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] {
+        [RequiredPermission("secretsmanager:GetSecretValue"), RequiredPermission("iam:PassRole", on: input.roleARN)].compactMap { $0 }
     }
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<AssociationOutput> {
@@ -39,40 +39,43 @@ package enum AssociateCrossAccountReplica: SecretOperation {
             }
             let arn = try call.secretOfOtherAccount(input.replicaARN, member: "CrossAccountReplicaARN", than: primary.account)
             return try call.read { _ in () }.flatMap { _ throws(APIError) -> Reply<Outcome> in
-                let key = try checkKeys(of: primary, try accept(arn, of: primary, call), role: input.roleARN, call)
+                let key = try checkKeys(of: primary, try authorizedReplica(arn, of: primary, call), role: input.roleARN, call)
                 return call.state.relying(on: key).propose(.accountReplica(.associate(primary.reference, replica: arn, role: input.roleARN)))
             }
         }.map { outcome throws(APIError) in AssociationOutput(arn: try SecretOutput(outcome).arn, replica: input.replicaARN, status: "InProgress") }
     }
 
-    /// The replica, if it lets the caller in. Of a secret that does not name the primary nobody learns whether it is there.
-    private static func accept(_ arn: SecretARN, of primary: SecretRecord, _ call: Call) throws(APIError) -> SecretRecord {
+    /// Returns the replica if its policies allow the caller. A secret that does not name the primary gives the same
+    /// error as a missing one, so its existence is not revealed.
+    private static func authorizedReplica(_ arn: SecretARN, of primary: SecretRecord, _ call: Call) throws(APIError) -> SecretRecord {
         let address = SecretAddress(key: arn.secretKey, suffix: arn.suffix)
-        guard let replica = try call.store.ask({ try $0.record(at: address) }),
-            let link = try call.store.ask({ try $0.accountReplication(of: replica) }),
-            link.other == call.arn(of: primary), let document = link.policy, let protection = try call.store.ask({ try $0.protection(of: address) })
+        guard let replica = try call.store.runQuery({ try $0.record(at: address) }),
+            let link = try call.store.runQuery({ try $0.accountReplication(of: replica) }),
+            link.linkedARN == call.arn(of: primary), let document = link.policy, let protection = try call.store.runQuery({ try $0.protection(of: address) })
         else { throw RegionFailure.notItsReplica.apiError }
         guard let managed = try? Policy(stored: document, for: .resource) else { throw .internalFailure }
-        let resource = Resource.secret(.here(address), id: arn.description, facts: call.services.identities.facts(of: protection))
+        let resource = Resource.secret(.local(address), id: arn.description, facts: call.services.identities.facts(of: protection))
         var check = try call.services.authorizer.check(resource, call)
         check.policy = Policy(managed, and: check.policy)
-        try check.require(Action(AccountReplication.acceptance))
+        try check.require(Action(AccountReplication.acceptAction))
         return replica
     }
 
-    /// - Returns: That of the replica.
+    /// Checks that the caller, and the role if there is one, may use both secrets' KMS keys.
+    ///
+    /// - Returns: The replica's key.
     private static func checkKeys(of primary: SecretRecord, _ replica: SecretRecord, role: String?, _ call: Call) throws(APIError) -> LoadedKey? {
-        let versions = primary.versions.isEmpty ? [Call.trial] : primary.versions.map(\.id)
-        let encryptions = try KeyRight.encrypting(versions, for: replica, call.services)
+        let versions = primary.versions.isEmpty ? [Call.keyValidationVersionID] : primary.versions.map(\.id)
+        let encryptions = try ReplicationKeyPermission.encrypting(versions, for: replica, call.services)
         guard !encryptions.isEmpty else { throw .keyNotAllowed }
-        let rights = try KeyRight.decrypting(primary, call.services) + encryptions
+        let rights = try ReplicationKeyPermission.decrypting(primary, call.services) + encryptions
         try call.require(rights)
         if let role {
             guard let assumed = try ReplicationRole(role, for: call.arn(of: primary), call.services) else {
                 throw APIError(
                     .invalidParameter, "Secrets Manager can't assume \(role). Name a role of your account that trusts \(ReplicationRole.service).")
             }
-            guard try assumed.has(rights) else { throw .keyNotAllowed }
+            guard try assumed.isAllowed(rights) else { throw .keyNotAllowed }
         }
         if let failure = rights.compactMap(\.key.failure).first {
             throw APIError(.invalidRequest, "Secrets Manager can't use the KMS key: \(failure)")

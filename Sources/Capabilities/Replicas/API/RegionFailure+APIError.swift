@@ -21,7 +21,7 @@ extension RegionFailure: APIRefusal {
         case .notItsReplica: APIError(.invalidRequest, "CrossAccountReplicaARN names no cross-account replica of this secret.")
         case .homeIs(let region): .accountIsReadOnly(home: region)
         case .tooManyReplicas: APIError(.limitExceeded, "You've exceeded the number of regions that a secret can be replicated to.")
-        // Commands of the operator and of other regions, which no API call makes.
+        // These failures come only from operator and cross-region commands, never from an API call.
         case .ownRegion, .regionTaken, .tokenUnknown, .tokenExpired, .tokenUsed, .tooManyTokens, .sessionEnded: .internalFailure
         }
     }

@@ -4,10 +4,10 @@ package import Policies
 package import Secrets
 internal import State
 
-/// `ReplicaRegionType`.
+/// AWS's `ReplicaRegionType`.
 package struct ReplicaRegion: InputStructure {
     let region: String?
-    /// A key that its region does not know fails the replica, not the call.
+    /// A key that does not exist in the replica's region fails the replica, not the call.
     let kmsKeyID: String?
 
     package init(reading members: inout Members) {
@@ -15,20 +15,20 @@ package struct ReplicaRegion: InputStructure {
         kmsKeyID = members.optional("KmsKeyId", Shapes.kmsKeyID)
     }
 
-    /// AWS names no maximum, and has fewer regions.
-    package static let list = StructureListShape(ReplicaRegion.self, count: 1...Limits.regionsPerRequestMax)
+    /// AWS specifies no maximum; it has fewer regions than this limit.
+    package static let list = StructureListShape(ReplicaRegion.self, count: 1...StateLimits.regionsPerRequestMax)
 }
 
 extension [ReplicaRegion] {
-    /// `secretsmanager:AddReplicaRegions`
+    /// The value of the condition key `secretsmanager:AddReplicaRegions`.
     package var condition: ContextValue { .texts(compactMap(\.region)) }
 
-    /// - Throws: InvalidParameterException for an entry without a region, or with this cluster's own.
+    /// - Throws: InvalidParameterException for an entry with no region or with this cluster's own region.
     package func request(for secret: SecretKey, isForced: Bool?, _ call: Call) throws(APIError) -> ReplicaRequest {
-        var places: [ReplicaRequest.Place] = []
+        var places: [ReplicaRequest.Target] = []
         for entry in self {
             guard let region = entry.region, region != call.services.scope.region else { throw .invalidReplicaRegion }
-            places.append(ReplicaRequest.Place(region: region, kmsKeyID: entry.kmsKeyID))
+            places.append(ReplicaRequest.Target(region: region, kmsKeyID: entry.kmsKeyID))
         }
         guard isForced == true else { return ReplicaRequest(places) }
         return try call.forcing(ReplicaRequest(places), of: secret)
@@ -63,8 +63,8 @@ enum ReplicateSecretToRegions: SecretOperation {
         try call.requireLive(secret).flatMap { record throws(APIError) in
             let request = try input.regions.request(for: record.key, isForced: input.forcesOverwrite, call)
             return try call.current().flatMap { call throws(APIError) in
-                // Else a replica would be a way around the policy of the primary's key.
-                try call.require(try KeyRight.decrypting(record, call.services))
+                // Without this check, a replica would be a way to bypass the policy of the primary's key.
+                try call.require(try ReplicationKeyPermission.decrypting(record, call.services))
                 return try call.changeReplicas(of: secret) { .addReplicas($0, request) }
             }
         }
@@ -95,7 +95,7 @@ enum RemoveRegionsFromReplication: SecretOperation {
     }
 }
 
-/// StopReplicationToReplica (behaviour 3.15): called where the replica is.
+/// StopReplicationToReplica (behaviour 3.15). It is called in the replica's region or account.
 enum StopReplicationToReplica: SecretOperation {
     static let name = "StopReplicationToReplica"
 
@@ -118,7 +118,7 @@ enum StopReplicationToReplica: SecretOperation {
     }
 }
 
-/// The secret, and how each of its replicas is.
+/// The secret's ARN and the status of each of its replicas.
 struct ReplicasOutput: OutputStructure {
     let arn: String
     let replicas: ReplicationStatus
@@ -139,7 +139,7 @@ extension Call {
         }
     }
 
-    /// How the replicas are now: none if the secret is gone in the meantime.
+    /// The current status of the replicas; empty if the secret was deleted in the meantime.
     package func replicationStatus(of secret: SecretTarget) throws(APIError) -> Reply<ReplicationStatus> {
         try find(secret).map { record in ReplicationStatus(of: record, at: now) }
     }

@@ -1,15 +1,15 @@
 internal import API
 internal import State
 
-/// The shapes of AWS's model for the members about replicas, under the model's names (behaviour 1.6).
+/// Input constraints for the replica members, named as in AWS's model (behaviour 1.6).
 extension Shapes {
     static let region = StringShape(1...128, pattern: .region)
-    static let removeReplicaRegions = StringListShape(count: 1...Limits.regionsPerRequestMax, element: region)
+    static let removeReplicaRegions = StringListShape(count: 1...StateLimits.regionsPerRequestMax, element: region)
 }
 
-extension Pattern {
-    /// `RegionType`: words of lower-case letters, each with a hyphen behind it, and a number.
-    static let region = Pattern(#"^([a-z]+-)+\d+$"#) { bytes in
+extension ShapePattern {
+    /// `RegionType`: one or more lower-case words, each followed by a hyphen, and then a number.
+    static let region = ShapePattern(#"^([a-z]+-)+\d+$"#) { bytes in
         let parts = bytes.split(separator: UInt8(ascii: "-"), omittingEmptySubsequences: false)
         guard parts.count >= 2, let number = parts.last, parts.allSatisfy({ !$0.isEmpty }) else { return false }
         let letters = UInt8(ascii: "a")...UInt8(ascii: "z")

@@ -4,7 +4,7 @@ internal import Policies
 package import Secrets
 package import State
 
-/// Asks policies whether forced replicas may overwrite secrets of other regions.
+/// Evaluates policies to decide whether a forced replica may overwrite a secret in its region.
 package struct ReplicationAuthorizer: OverwriteAuthorizer {
     private let services: Services
 
@@ -14,9 +14,9 @@ package struct ReplicationAuthorizer: OverwriteAuthorizer {
         let scope = ARNScope(partition: secret.arn.partition, region: secret.arn.region)
         guard let caller = ReplicationRequester.decode(requester, in: scope), let rights = try rights(of: caller.principal) else { return false }
         let facts = services.identities.facts(of: secret)
-        // A policy that this release cannot read may deny it.
+        // Fail closed: a policy that this release cannot parse may contain a Deny.
         guard secret.policy == nil || facts.policy != nil else { return false }
-        return caller.mayOverwrite(facts, rights)
+        return caller.canOverwrite(facts, rights)
     }
 
     package func isRoot(_ requester: [UInt8], of account: AccountID) -> Bool {
@@ -25,14 +25,14 @@ package struct ReplicationAuthorizer: OverwriteAuthorizer {
     }
 
     package func hasDeny(_ policy: String) -> Bool {
-        // As above, for one that cannot be read.
+        // Fail closed: a policy that cannot be parsed may contain a Deny.
         (try? Policy(stored: policy, for: .resource))?.hasDeny ?? true
     }
 
-    /// - Returns: Nil for a caller who is gone since, or whose key is.
+    /// - Returns: Nil if the caller or its access key no longer exists.
     private func rights(of principal: Principal) throws -> CallerRights? {
         let directory = services.identities
         guard let id = AccountID(principal.account), let account = try directory.current(id) else { return nil }
-        return try CallerRightsCache(directory).rights(of: principal, in: account, lender: try directory.lender(to: principal))
+        return try CallerRightsCache(directory).rights(of: principal, in: account, sourceAccount: try directory.sourceAccount(of: principal))
     }
 }

@@ -5,16 +5,17 @@ internal import Policies
 internal import Secrets
 internal import State
 
-/// Somebody who has forced a replica, as policies see the call in the replica's region. It is stored until the replica is made or refused:
-/// `format | principal | time | source address | user agent | referer`.
+/// The caller that forced a replica, as policies in the replica's region see the call. It is stored until the replica
+/// is created or rejected, as `format | principal | time | source address | user agent | referer`.
 struct ReplicationRequester: RequestOrigin {
     private static let format: UInt8 = 1
-    /// The caller chooses them, and each region that is named gets a copy.
+    /// Headers are truncated to this size, since the caller controls them and each named region gets a copy.
     private static let headerBytesMax = 1_024
 
-    /// To overwrite a secret is to write it, or to delete it. One of the two rights is enough, and a Deny of any way to do either counts.
-    private static let granting = [Action("secretsmanager:PutSecretValue"), Action("secretsmanager:DeleteSecret")]
-    private static let denying = granting + [Action("secretsmanager:UpdateSecret")]
+    /// Overwriting a secret amounts to writing or deleting it. Either permission is enough, and a Deny on any action
+    /// that does either blocks it.
+    private static let grantingActions = [Action("secretsmanager:PutSecretValue"), Action("secretsmanager:DeleteSecret")]
+    private static let denyingActions = grantingActions + [Action("secretsmanager:UpdateSecret")]
 
     let principal: Principal
     let now: Timestamp
@@ -34,7 +35,7 @@ struct ReplicationRequester: RequestOrigin {
         return bytes
     }
 
-    func mayOverwrite(_ secret: SecretFacts, _ rights: CallerRights) -> Bool {
+    func canOverwrite(_ secret: SecretFacts, _ rights: CallerRights) -> Bool {
         let facts = RequestFacts(call: self, rights: rights, resource: secret) { key in
             key == .known(.recoveryWindowInDays) ? .text("\(DeletionMode.windowDaysDefault)") : nil
         }
@@ -42,8 +43,8 @@ struct ReplicationRequester: RequestOrigin {
             rights.policies.decide(
                 AccessRequest(caller: rights.caller, action: action, resource: secret.name), resourcePolicy: secret.policy, context: facts.value)
         }
-        for action in Self.denying where decide(action).isForbidden { return false }
-        return Self.granting.contains { decide($0).isAllowed }
+        for action in Self.denyingActions where decide(action).isForbidden { return false }
+        return Self.grantingActions.contains { decide($0).isAllowed }
     }
 }
 
@@ -54,8 +55,8 @@ extension ReplicationRequester {
             referer: call.referer)
     }
 
-    /// - Parameter scope: That of the replica's region.
-    /// - Returns: Nil for what ``encode()`` did not write.
+    /// - Parameter scope: The scope of the replica's region.
+    /// - Returns: Nil if `bytes` were not produced by ``encode()``.
     static func decode(_ bytes: [UInt8], in scope: ARNScope) -> ReplicationRequester? {
         try? ByteReader.decode(bytes.span.bytes) { reader throws(DecodingFailure) -> ReplicationRequester in
             try reader.expect(format)
@@ -70,20 +71,21 @@ extension ReplicationRequester {
 }
 
 extension Call {
-    /// The request, with `ForceOverwriteReplicaSecret`.
+    /// Returns the request with `ForceOverwriteReplicaSecret` applied.
     func forcing(_ unforced: ReplicaRequest, of key: SecretKey) throws(APIError) -> ReplicaRequest {
         var request = unforced
-        if try store.ask({ try $0.level() }) >= .v0_9 {
+        if try store.runQuery({ try $0.level() }) >= .v0_9 {
             request.isForced = true
             request.requester = ReplicationRequester(self, in: region).encode()
             return request
         }
-        // Until the upgrade is finished the caller cannot be stored. Its own policies decide now, for any secret of that name.
+        // Until the upgrade is finished, the caller cannot be stored. Instead, evaluate its identity policies now, for
+        // any secret with that name.
         let rights = try services.authorizer.rights(of: self)
-        request.isForced = request.places.allSatisfy { place in
-            guard Region.isName(place.region) else { return false }
+        request.isForced = request.targets.allSatisfy { place in
+            guard Region.isValidName(place.region) else { return false }
             let secret = SecretFacts(missing: SecretAddress(key: key), in: ARNScope(partition: services.scope.partition, region: place.region))
-            return ReplicationRequester(self, in: place.region).mayOverwrite(secret, rights)
+            return ReplicationRequester(self, in: place.region).canOverwrite(secret, rights)
         }
         return request
     }

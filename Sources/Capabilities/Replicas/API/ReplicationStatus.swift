@@ -5,10 +5,11 @@ internal import KMS
 package import Secrets
 package import State
 
-/// `ReplicationStatus`: the regions that a secret is replicated to, in the order in which they were asked for (behaviour 3.15).
+/// AWS's `ReplicationStatus`: the regions that a secret is replicated to, in the order in which they were requested
+/// (behaviour 3.15).
 package struct ReplicationStatus: Sendable {
-    /// A change that has waited for longer than this is one that the region cannot take now, in milliseconds.
-    private static let patienceMilliseconds: Int64 = 10_000
+    /// A replica whose change has been pending for longer than this is reported as failed.
+    private static let pendingTimeoutMilliseconds: Int64 = 10_000
 
     private let replicas: [SecretReplication.Replica]
     private let secret: SecretKey?
@@ -40,10 +41,10 @@ package struct ReplicationStatus: Sendable {
 
     private func status(of replica: SecretReplication.Replica) -> (status: String, message: String?) {
         if case .failed(let result) = replica.status { return ("Failed", "Replication failed: \(result.reason(for: replica, of: secret))") }
-        guard let since = replica.waitsSince else {
+        guard let since = replica.pendingSince else {
             return replica.status == .inSync ? ("InSync", "Replication succeeded") : ("InProgress", nil)
         }
-        guard since.adding(milliseconds: Self.patienceMilliseconds) < now else { return ("InProgress", nil) }
+        guard since.adding(milliseconds: Self.pendingTimeoutMilliseconds) < now else { return ("InProgress", nil) }
         return ("Failed", "Replication failed: Region \(replica.region) has not taken the last change yet. It is tried again until it does.")
     }
 }
@@ -68,13 +69,12 @@ extension DeliveryResult {
         }
     }
 
-    /// Of one that a key is to blame for.
+    /// Why a replica failed, for failures that a KMS key caused.
     ///
-    /// - Parameters:
-    ///   - key: The replica's `KmsKeyId`; nil for one that a former primary has kept.
-    ///   - place: What ARNs of its account's keys begin with.
-    func reason(key: String?, at place: String) -> String {
-        let arn = key.map { KMSKeyID.arn(of: $0, at: place) } ?? "the replica's key"
+    /// - Parameter key: The replica's `KmsKeyId`; nil for a key that a former primary has kept.
+    /// - Parameter arnPrefix: The prefix of the key ARNs in the replica's account.
+    func reason(key: String?, at arnPrefix: String) -> String {
+        let arn = key.map { KMSKeyID.arn(of: $0, at: arnPrefix) } ?? "the replica's key"
         let failure: KeyFailure
         switch self {
         case .unreadable: return "Secrets Manager can't decrypt the secret value: A KMS key of the primary is disabled, pending deletion or deleted."
@@ -83,8 +83,9 @@ extension DeliveryResult {
         case .keyPendingDeletion: failure = .pendingDeletion(arn: arn)
         default: failure = .notFound(arn.contains(":alias/") ? "Alias \(arn) is not found." : "Key '\(arn)' does not exist")
         }
-        // No request has failed, and a status that stays must keep its text: Terraform compares it.
-        let origin = KMS.origin(ofError: "\(failure.code)", in: RequestID(high: 0, low: 0))
+        // The request ID is fixed: no request has failed, and an unchanged status must keep its text because Terraform
+        // compares it.
+        let origin = KMS.messageSuffix(forError: "\(failure.code)", in: RequestID(high: 0, low: 0))
         return "Secrets Manager can't encrypt the secret value: \(failure) \(origin)"
     }
 }

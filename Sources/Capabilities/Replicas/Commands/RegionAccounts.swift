@@ -1,7 +1,7 @@
 internal import CommandLine
 internal import State
 
-/// The body of the answer to ``RegionRequest/accounts``.
+/// The response body for ``RegionRequest/accounts``.
 struct RegionAccounts: Codable, Sendable {
     struct Row: Codable, Sendable {
         enum State: String, Codable, Sendable {
@@ -12,11 +12,12 @@ struct RegionAccounts: Codable, Sendable {
         var state: State
     }
 
-    /// Nil if this region shares none.
+    /// The home region of the accounts; nil if this region does not share accounts.
     var home: String?
+    /// The number of the promotion that made it the home region; 0 if the home never moved.
     var promotion: UInt32
     var sharedWith: [String]
-    /// Whether the home was here, and the operator has not rejoined yet.
+    /// Whether this region was the home until another took over, and the operator has not run `rejoin` yet.
     var isSuperseded: Bool
     var accounts: [Row]
 
@@ -24,7 +25,7 @@ struct RegionAccounts: Codable, Sendable {
         home = shared.home?.region
         promotion = shared.home?.promotion ?? 0
         sharedWith = shared.home?.followers ?? []
-        isSuperseded = shared.home?.wasHere ?? false
+        isSuperseded = shared.home?.isSuperseded ?? false
         accounts = shared.accounts.map { Row(account: $0.description, state: $1 == nil ? .own : $1 == .follows ? .follows : .contested) }
     }
 

@@ -32,8 +32,8 @@ struct RegionAccountsCommands: AsyncParsableCommand {
         var region: String
 
         func run() async throws {
-            _ = try node.ask(RegionRequest.shareAccounts(with: region.trimmed))
-            node.done("Region \(region.trimmed) gets the accounts, once it follows this one: conclave region accounts follow")
+            _ = try node.sendRequest(RegionRequest.shareAccounts(with: region.trimmed))
+            node.printSuccess("Region \(region.trimmed) gets the accounts, once it follows this one: conclave region accounts follow")
         }
     }
 
@@ -52,8 +52,8 @@ struct RegionAccountsCommands: AsyncParsableCommand {
         var region: String
 
         func run() async throws {
-            _ = try node.ask(RegionRequest.followAccounts(of: region.trimmed))
-            node.done("The accounts that region \(region.trimmed) shares will arrive. To see them: conclave region accounts show")
+            _ = try node.sendRequest(RegionRequest.followAccounts(of: region.trimmed))
+            node.printSuccess("The accounts that region \(region.trimmed) shares will arrive. To see them: conclave region accounts show")
         }
     }
 
@@ -72,8 +72,8 @@ struct RegionAccountsCommands: AsyncParsableCommand {
                     let plan = "The users, groups, roles and policies of the account \(account) here will be lost. Its secrets and root keys stay.\n"
                     return FileHandles.print(node.format == .json ? "{\"done\":false}\n" : plan)
                 }
-                _ = try node.ask(RegionRequest.replaceAccount(account))
-                node.done("The account \(account) will be as the home region has it.")
+                _ = try node.sendRequest(RegionRequest.replaceAccount(account))
+                node.printSuccess("The account \(account) will be as the home region has it.")
             }
         }
     }
@@ -85,8 +85,8 @@ struct RegionAccountsCommands: AsyncParsableCommand {
         @OptionGroup var node: RunningNode
 
         func run() async throws {
-            _ = try node.ask(RegionRequest.leaveAccounts)
-            node.done("The accounts are this region's own. Keys that were shared go on working in each region until they are deactivated there.")
+            _ = try node.sendRequest(RegionRequest.leaveAccounts)
+            node.printSuccess("The accounts are this region's own. Keys that were shared go on working in each region until they are deactivated there.")
         }
     }
 }

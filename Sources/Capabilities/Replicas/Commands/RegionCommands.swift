@@ -6,7 +6,8 @@ internal import Encodings
 internal import Keyring
 internal import Operator
 
-/// `conclave region ...`: the other regions that hold replicas of this cluster's secrets, through one of its nodes on this machine.
+/// `conclave region ...`: manages the regions that hold replicas of this cluster's secrets, through a node on this
+/// machine.
 struct RegionCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "region", abstract: "Pair this cluster with those of other regions, so that secrets can be replicated there.",
@@ -33,7 +34,7 @@ struct RegionCommands: AsyncParsableCommand {
             @Option(help: "How long the token is valid: a number with s, m, h or d, up to 30d.")
             var validFor = "1h"
 
-            func run() async throws { try node.show(tokenIn: try node.ask(RegionRequest.createToken(validSeconds: try Duration.seconds(validFor)))) }
+            func run() async throws { try node.show(tokenIn: try node.sendRequest(RegionRequest.createToken(validSeconds: try DurationText.seconds(validFor)))) }
         }
     }
 
@@ -41,7 +42,7 @@ struct RegionCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "add", abstract: "Pair this cluster with that of another region.",
             discussion: """
-                Each side then knows the other's authority and addresses. Give the same command again if it was interrupted.
+                Each side then knows the other's certificate authority and addresses. Run the same command again if it was interrupted.
 
                 Pair only with a region whose operators you trust with your secrets. It can replace any secret here that has the name of one of its own
                 (ForceOverwriteReplicaSecret), and change those that are replicas of its own.
@@ -65,19 +66,19 @@ struct RegionCommands: AsyncParsableCommand {
         var ownEndpoint: String?
 
         func run() async throws {
-            let token = try Self.token(tokenFile)
-            let own = try ownEndpoint.map { $0.trimmed.lowercased() == "none" ? [] : try Self.addresses($0, "--own-endpoint") }
+            let token = try Self.readToken(tokenFile)
+            let own = try ownEndpoint.map { $0.trimmed.lowercased() == "none" ? [] : try Self.parseAddresses($0, "--own-endpoint") }
             let pairing = RegionPairing(
-                region: region.trimmed, endpoints: try Self.addresses(endpoints, "--endpoint"), ownEndpoints: own, tokenKey: token.key.hex,
+                region: region.trimmed, endpoints: try Self.parseAddresses(endpoints, "--endpoint"), ownEndpoints: own, tokenKey: token.key.hex,
                 authority: token.authority.hex)
-            _ = try node.ask(RegionRequest.add(pairing))
-            node.done("This cluster and that of region \(region.trimmed) are paired. Secrets can have replicas in both directions.")
+            _ = try node.sendRequest(RegionRequest.add(pairing))
+            node.printSuccess("This cluster and that of region \(region.trimmed) are paired. Secrets can have replicas in both directions.")
         }
 
-        private static func addresses(_ text: String, _ option: String) throws(CommandFailure) -> [String] {
+        private static func parseAddresses(_ text: String, _ option: String) throws(CommandFailure) -> [String] {
             var addresses: [String] = []
             for part in text.split(separator: ",") {
-                do throws(Objection) { addresses.append(try Reader.address(String(part)).description) } catch {
+                do throws(InvalidValue) { addresses.append(try SettingParser.address(String(part)).description) } catch {
                     throw CommandFailure(description: "'\(part)' (\(option)) \(error)")
                 }
             }
@@ -85,7 +86,7 @@ struct RegionCommands: AsyncParsableCommand {
             return addresses
         }
 
-        private static func token(_ file: String) throws -> RegionToken {
+        private static func readToken(_ file: String) throws -> RegionToken {
             let text = try PrivateFile.readText(file)
             guard let token = RegionToken(text: text) else {
                 throw CommandFailure(
@@ -100,10 +101,10 @@ struct RegionCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list", abstract: "Show the paired regions and their replication lag.",
             discussion: "Example:\n  conclave region list --data-dir /var/lib/conclave")
-        @OptionGroup var options: LookOptions
+        @OptionGroup var options: AdminQueryOptions
 
         func run() async throws {
-            let list = try await options.connect().ask(ListRegions())
+            let list = try await options.connect().send(ListRegions())
             if options.format == .json { FileHandles.print(JSONText.line(list)) } else { FileHandles.print(coloured: list.text) }
         }
     }
@@ -117,8 +118,8 @@ struct RegionCommands: AsyncParsableCommand {
         var region: String
 
         func run() async throws {
-            _ = try node.ask(RegionRequest.setPaused(true, region: region.trimmed))
-            node.done("Region \(region.trimmed) gets no changes until: conclave region resume \(region.trimmed)")
+            _ = try node.sendRequest(RegionRequest.setPaused(true, region: region.trimmed))
+            node.printSuccess("Region \(region.trimmed) gets no changes until: conclave region resume \(region.trimmed)")
         }
     }
 
@@ -131,8 +132,8 @@ struct RegionCommands: AsyncParsableCommand {
         var region: String
 
         func run() async throws {
-            _ = try node.ask(RegionRequest.setPaused(false, region: region.trimmed))
-            node.done("Region \(region.trimmed) gets the queued changes.")
+            _ = try node.sendRequest(RegionRequest.setPaused(false, region: region.trimmed))
+            node.printSuccess("Region \(region.trimmed) gets the queued changes.")
         }
     }
 
@@ -155,7 +156,7 @@ struct RegionCommands: AsyncParsableCommand {
 
         func run() async throws {
             let region = region.trimmed
-            try confirmation.run(RegionReturn.self, typing: region, node) {
+            try confirmation.run(RegionRejoin.self, typing: region, node) {
                 .rejoin(region: region, acceptsLoss: $0, discardsHistory: discardHistory, plan: $1)
             }
         }
@@ -196,19 +197,19 @@ struct RegionCommands: AsyncParsableCommand {
         var region: String
 
         func run() async throws {
-            let answer = try node.ask(RegionRequest.remove(region: region.trimmed))
-            // The answer of an earlier release has no such body.
+            let answer = try node.sendRequest(RegionRequest.remove(region: region.trimmed))
+            // Nodes of release 0.8.0 send no response body.
             let count = (try? JSONText.value(RegionRemoval.self, from: answer))?.droppedChanges ?? 0
-            let dropped = "\nChanges that waited for it, and that it will never get: \(count). Rights that these revoke still hold there."
-            node.done("Region \(region.trimmed) is removed here. Remove this one there, too." + (count > 0 ? dropped : ""))
+            let dropped = "\nPending changes that it will never get: \(count). Rights that these revoke still hold there."
+            node.printSuccess("Region \(region.trimmed) is removed here. Remove this one there, too." + (count > 0 ? dropped : ""))
         }
     }
 }
 
 extension RunningNode {
-    /// Asks, and prints the body of the answer.
+    /// Sends the request and prints the response body as JSON or text.
     func show<Body: Codable>(_ request: RegionRequest, _ text: (Body) -> String) throws {
-        let answer = try ask(request)
+        let answer = try sendRequest(request)
         if format == .json { FileHandles.print(answer) } else { FileHandles.print(text(try JSONText.value(Body.self, from: answer))) }
     }
 }

@@ -14,7 +14,7 @@ extension RegionRequest {
                 let rows = try await handler.list().map(RegionList.Row.init)
                 return AdminHandler.Answer(json: RegionList(regions: rows))
             case .createToken(let seconds):
-                let expiresAt = try AdminHandler.tokenEnd(validSeconds: seconds)
+                let expiresAt = try AdminHandler.tokenExpiry(validSeconds: seconds)
                 return AdminHandler.Answer(token: try await handler.createToken(expiresAt: expiresAt).text(), expiresAt: expiresAt)
             case .add(let pairing): try await pairing.perform(by: handler)
             case .setPaused(let isPaused, let region): try await handler.setPaused(isPaused, region)
@@ -26,19 +26,19 @@ extension RegionRequest {
             case .followAccounts(let region): try await handler.followAccounts(of: region)
             case .replaceAccount(let number): try await handler.replaceAccount(number)
             case .leaveAccounts: try await handler.leaveAccounts()
-            case .promote(let region, let acceptsLoss, let agreed):
-                let plan = acceptsLoss ? try await handler.promote(from: region, plan: agreed) : try await handler.promotionPlan(from: region)
+            case .promote(let region, let acceptsLoss, let approvedPlanID):
+                let plan = acceptsLoss ? try await handler.promote(from: region, plan: approvedPlanID) : try await handler.promotionPlan(from: region)
                 let promotion = RegionPromotion(
                     region: region, number: plan.number, replicas: plan.replicas.count, movesHome: plan.movesHome, followers: plan.followers,
                     unpaired: plan.unpaired, isPromoted: acceptsLoss, plan: RegionHandler.id(ofPlan: plan.digest))
                 return AdminHandler.Answer(json: promotion)
-            case .rejoin(let region, let acceptsLoss, let discardsHistory, let agreed):
-                let keeps = discardsHistory != true
+            case .rejoin(let region, let acceptsLoss, let discardsHistory, let approvedPlanID):
+                let keepsHistory = discardsHistory != true
                 let plan =
                     acceptsLoss
-                    ? try await handler.rejoin(region, keepingHistory: keeps, plan: agreed)
-                    : try await handler.rejoinPlan(region, keepingHistory: keeps)
-                let answer = RegionReturn(plan, region: region, isDone: acceptsLoss)
+                    ? try await handler.rejoin(region, keepingHistory: keepsHistory, plan: approvedPlanID)
+                    : try await handler.rejoinPlan(region, keepingHistory: keepsHistory)
+                let answer = RegionRejoin(plan, region: region, isDone: acceptsLoss)
                 return AdminHandler.Answer(json: answer)
             case .replacedSecrets:
                 let rows = try await handler.replacedSecrets().map { ReplacedSecrets.Row($0.arn, $0.secret) }
@@ -46,7 +46,7 @@ extension RegionRequest {
             case .restoreReplaced(let arn): try await handler.restoreReplaced(arn)
             }
             return AdminHandler.Answer()
-        } catch let failure as PairingFailure {
+        } catch let failure as RegionAdminFailure {
             return AdminHandler.Answer(error: "\(failure)")
         }
     }
@@ -55,7 +55,7 @@ extension RegionRequest {
 extension RegionPairing {
     fileprivate func perform(by handler: RegionHandler) async throws {
         guard let key = Digest(hex: tokenKey.utf8.span.bytes), let authority = Digest(hex: authority.utf8.span.bytes) else {
-            throw CommandFailure(description: "the command is of another release than the node; run the node's own")
+            throw CommandFailure(description: "this command and the node are from different releases; use the node's own executable")
         }
         try await handler.add(
             region, endpoints: endpoints.compactMap(NodeAddress.init), ownEndpoints: ownEndpoints?.compactMap(NodeAddress.init),

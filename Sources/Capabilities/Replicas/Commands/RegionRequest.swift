@@ -4,24 +4,25 @@ internal import Encodings
 internal import Operator
 internal import State
 
-/// What `conclave region` asks of a running node.
+/// The requests that `conclave region` sends to a running node.
 enum RegionRequest: AdminRequest {
-    /// The body is a ``RegionList``.
+    /// The response body is a ``RegionList``.
     case list
-    /// The body has the token.
+    /// The response body contains the token.
     case createToken(validSeconds: Int64)
     case add(RegionPairing)
     case setPaused(Bool, region: String)
-    /// The body is a ``RegionRemoval``.
+    /// The response body is a ``RegionRemoval``.
     case remove(region: String)
-    /// The body is a ``RegionPromotion``, which has happened or not. With `plan`, it happens only if that is still its id.
+    /// The response body is a ``RegionPromotion``. Without `acceptsLoss` this is a dry run. If `plan` is set, the
+    /// promotion runs only if the current plan still has that ID.
     case promote(from: String, acceptsLoss: Bool, plan: String?)
-    /// The body is a ``RegionReturn``, which has happened or not.
+    /// The response body is a ``RegionRejoin``. Without `acceptsLoss` this is a dry run.
     case rejoin(region: String, acceptsLoss: Bool, discardsHistory: Bool?, plan: String?)
-    /// The body is a ``ReplacedSecrets``.
+    /// The response body is a ``ReplacedSecrets``.
     case replacedSecrets
     case restoreReplaced(arn: String)
-    /// The body is a ``RegionAccounts``.
+    /// The response body is a ``RegionAccounts``.
     case accounts
     case shareAccounts(with: String)
     case followAccounts(of: String)
@@ -29,7 +30,7 @@ enum RegionRequest: AdminRequest {
     case leaveAccounts
 
     static var envelope: String? { "region" }
-    var patienceSeconds: Int { 60 }
+    var timeoutSeconds: Int { 60 }
 
     var auditFields: AuditFields? {
         switch self {
@@ -51,13 +52,13 @@ enum RegionRequest: AdminRequest {
     }
 }
 
-/// The body of the answer to ``RegionRequest/remove(region:)``. A node of release 0.8.0 sends none.
+/// The response body for ``RegionRequest/remove(region:)``. Nodes of release 0.8.0 send none.
 struct RegionRemoval: Codable, Sendable {
-    /// Secrets and accounts with changes that the region will never get.
+    /// The number of secrets and accounts with pending changes that the removed region will never receive.
     var droppedChanges: Int
 }
 
-/// What becomes of the replicas of a region that is lost: see `PromotionPlan`.
+/// The planned or completed takeover of a lost region's secrets. See `PromotionPlan`.
 struct RegionPromotion: RegionPlan, Sendable {
     var region: String
     var number: UInt32
@@ -84,43 +85,46 @@ struct RegionPromotion: RegionPlan, Sendable {
     }
 }
 
-/// The region that this cluster is to be paired with.
+/// The arguments of `conclave region add`: the region to pair with, and how to reach and authenticate it.
 struct RegionPairing: Codable, Sendable {
     var region: String
-    /// Peer addresses of its nodes.
+    /// Peer addresses of the remote region's nodes.
     var endpoints: [String]
-    /// Where this cluster's nodes can be dialled from there: nil for their peer addresses, none if they cannot.
+    /// Addresses at which the remote region can dial this cluster. Nil means the nodes' peer addresses; empty means it
+    /// cannot dial.
     var ownEndpoints: [String]?
-    /// Of the token: what is proved with it, and the authority that it names, each in hexadecimal digits.
+    /// `RegionToken.key`, in hex.
     var tokenKey: String
+    /// The SHA-256 hash of the remote CA certificate, taken from the token, in hex.
     var authority: String
 }
 
-/// The body of the answer to ``RegionRequest/list``.
+/// The response body for ``RegionRequest/list``.
 struct RegionList: Codable, Sendable {
     struct Row: Codable, Sendable {
         enum State: String, Codable, Sendable {
             case linked, paused
-            /// It dials this cluster, which cannot tell whether it does now.
+            /// The remote region dials this cluster, so this cluster cannot check whether the link is up.
             case dials
-            /// See ``Row/problem``.
+            /// Replication is blocked; ``Row/problem`` has the reason.
             case waits
         }
 
         var region: String
-        /// As the coders of snake case write an abbreviation.
+        /// Spelled `Id` because the snake-case decoder converts `cluster_id` that way.
         var clusterId: String
         var state: State
         var problem: String?
-        /// Changes that the region has not heard of, and how old the oldest is.
+        /// The number of changes that the region has not confirmed. `lagSeconds` is the age of the oldest.
         var pendingChanges: Int
-        /// How many of these are shared accounts. A node of release 0.8.0 does not say.
+        /// How many of the pending changes are shared accounts. Nodes of release 0.8.0 omit this field.
         var pendingAccounts: Int?
         var lagSeconds: Double
         var endpoints: [String]
-        /// When this cluster last took over from it.
+        /// This cluster's most recent takeover from the region.
         var promotion: Takeover?
-        /// Whether it has taken over from this region, which does not follow it yet. A node of release 0.8.0 does not say.
+        /// Whether the region has taken over from this one, and this one has not rejoined yet. Nodes of release 0.8.0
+        /// omit this field.
         var needsRejoin: Bool?
 
         struct Takeover: Codable, Sendable {
@@ -146,7 +150,7 @@ struct RegionList: Codable, Sendable {
             if needsRejoin == true { return .bad }
             return switch state {
             case .linked, .dials: .good
-            case .paused: .doubtful
+            case .paused: .warning
             case .waits: .bad
             }
         }

@@ -34,17 +34,17 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
         var arn: String
 
         func run() async throws {
-            _ = try node.ask(RegionRequest.restoreReplaced(arn: arn.trimmed))
-            node.done("The secret is back. If it was rotated, switch that on again with RotateSecret.")
+            _ = try node.sendRequest(RegionRequest.restoreReplaced(arn: arn.trimmed))
+            node.printSuccess("The secret is back. If it was rotated, switch that on again with RotateSecret.")
         }
     }
 }
 
-/// The body of the answer to ``RegionRequest/replacedSecrets``.
+/// The response body for ``RegionRequest/replacedSecrets``.
 struct ReplacedSecrets: Codable, Sendable {
     struct Row: Codable, Sendable {
         var arn: String
-        /// The region.
+        /// The region that overwrote or removed the secret.
         var replacedBy: String
         var replacedAt: String
         var deletionDate: String

@@ -1,16 +1,16 @@
 package import State
 
-/// How far another region is behind this one.
+/// The replication lag of another region.
 package struct RegionLag: Equatable, Sendable {
-    /// Secrets and shared accounts that changed, and the region has not confirmed it.
+    /// The number of secrets and shared accounts with changes that the region has not confirmed.
     package var changeCount: Int
-    /// How many of these are accounts.
+    /// How many of the unconfirmed changes are accounts.
     package var accountCount: Int
-    /// Since the first of these changes; 0 if there are none.
+    /// The age of the oldest unconfirmed change; 0 if there is none.
     package var seconds: Double
 
     package init(of region: String, in store: StateStore, at now: Timestamp) throws {
-        let (secrets, accounts) = (try store.backlog(of: region), try store.waitingAccounts(for: region))
+        let (secrets, accounts) = (try store.backlog(of: region), try store.pendingAccounts(for: region))
         changeCount = secrets.count + accounts.count
         accountCount = accounts.count
         let since: Timestamp? = (accounts.map(\.since) + [secrets.since].compactMap { $0 }).min()

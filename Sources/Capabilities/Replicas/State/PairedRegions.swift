@@ -3,13 +3,13 @@ internal import Crypto
 internal import LMDB
 package import State
 
-/// The paired regions as the kernel sees them: in a rotation of the certificate authority, in changes of accounts, and in a restore.
+/// Connects the paired regions to the kernel's CA rotation, account changes and restores.
 struct PairedRegions: PairedClusters {
-    func follow(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
+    func handle(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
         switch event {
-        case .accountWillChange: try transition.checkAccountIsOwn(in: txn)
-        case .accountChanged: try transition.tellFollowers(in: &txn)
-        case .refounded(let isRestored): try transition.forgetHistories(isRestored: isRestored, in: &txn)
+        case .accountWillChange: try transition.checkAccountIsWritable(in: txn)
+        case .accountChanged: try transition.markAccountPendingForFollowers(in: &txn)
+        case .refounded(let isRestored): try transition.resetRegionHistories(isRestored: isRestored, in: &txn)
         case .restored: break
         case .unusedTokensRevoked:
             for token in try transition.store.regionTokens(in: txn) where token.record.clusterID == nil {
@@ -18,7 +18,7 @@ struct PairedRegions: PairedClusters {
         }
     }
 
-    /// Forgets the original's tokens for pairing.
+    /// Deletes the pairing tokens inherited from the original cluster.
     func separateFromOriginal(_ store: StateStore, in txn: inout WriteTransaction) throws {
         for token in try store.regionTokens(in: txn) { _ = try store.tables.regions.raw.delete(token.key.span.bytes, in: &txn) }
     }
@@ -36,7 +36,7 @@ struct PairedRegions: PairedClusters {
         guard Digest(ofBundle: record.region.authorityPEM) == known else { throw StoreFailure.expired }
         record.region.authorityPEM = pem
         try transition.save(record, in: &txn)
-        transition.note("RegionAuthorityChanged", ["region": name])
+        transition.recordSystemEvent("RegionAuthorityChanged", ["region": name])
     }
 
     func followers(below level: FeatureLevel, in store: StateStore) throws -> [String] {
@@ -52,8 +52,8 @@ extension AuthorityRotation {
 }
 
 extension Transition {
-    /// A region that is paired again while it rotates its authority names one authority more or less than is known of it. The known ones stay: a
-    /// token does not prove that its holder is that region, and only the link does.
+    /// Keeps the stored CA bundle when a region is paired again during its CA rotation, and so presents one CA more or
+    /// fewer. A token does not prove that its holder is that region; only an authenticated link does.
     func withKnownAuthorities(_ region: Region, in txn: borrowing WriteTransaction) throws -> Region {
         guard mutation.level >= .v0_9, let known = try store.region(region.name, in: txn)?.region.authorityPEM,
             region.authorityPEM.hasPrefix(known) || known.hasSuffix(region.authorityPEM)

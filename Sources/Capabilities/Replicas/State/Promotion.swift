@@ -3,38 +3,40 @@ package import Crypto
 package import Secrets
 package import State
 
-/// By what right a region has the primary of a secret, or is home to the accounts. Where two claim it, all follow the higher.
-struct Rank: Comparable {
-    /// Of the promotion that brought it there; 0 if it never moved.
+/// The priority of a region's claim to be the primary of a secret or the home of the accounts. If two regions compete,
+/// all follow the higher rank.
+struct PromotionRank: Comparable {
+    /// The number of the promotion that gave the region its role; 0 if the role never moved.
     var promotion: UInt32
-    /// Decides between two regions that were promoted and did not know of each other.
+    /// Breaks the tie between two regions that were promoted independently.
     var region: String
 
-    /// The lowest number of a promotion that takes over from it. Numbers come from other clusters, so the last one must not trap.
-    var next: UInt32 { min(promotion, .max - 1) + 1 }
+    /// The lowest promotion number that outranks this one. Saturates, since numbers come from other clusters and must
+    /// not cause an overflow trap.
+    var nextPromotion: UInt32 { min(promotion, .max - 1) + 1 }
 
-    static func < (left: Rank, right: Rank) -> Bool { (left.promotion, left.region) < (right.promotion, right.region) }
+    static func < (left: PromotionRank, right: PromotionRank) -> Bool { (left.promotion, left.region) < (right.promotion, right.region) }
 }
 
-/// That this region took over from another, as it stays on record.
+/// The stored record of this region's takeover from another region.
 package struct Promotion: Equatable, Sendable {
     package var number: UInt32
     package var at: Timestamp
 }
 
-/// What this region would take over from one that is lost.
+/// What this region would take over from a lost region.
 package struct PromotionPlan: Sendable {
-    /// Above that of every promotion that this region has heard of.
+    /// Higher than every promotion number that this region knows.
     package var number: UInt32 = 1
     package var replicas: [(account: AccountID, secret: SecretReference)] = []
     /// Whether the lost region is home to the accounts.
     package var movesHome = false
     /// Third regions that will follow this one.
     package var followers: [String] = []
-    /// Third regions that cannot, as they are not paired with it.
+    /// Third regions that cannot follow, because they are not paired with this one.
     package var unpaired: [String] = []
 
-    /// Tells it from every other plan.
+    /// A hash that identifies the plan.
     package var digest: Digest {
         var bytes: [UInt8] = []
         bytes.write(number)

@@ -3,14 +3,14 @@ import Crypto
 package import Encodings
 import State
 
-/// Another cluster, which holds replicas of this one's secrets, or lends its own: as its operator and ours have agreed.
+/// Another cluster that exchanges replicas with this one, as agreed by both operators.
 package struct Region: Equatable, Sendable {
-    /// As AWS names regions: `eu-west-1`.
+    /// An AWS-style region name, such as `eu-west-1`.
     package var name: String
     package var clusterID: String
-    /// The certificate authority of its nodes. No other one speaks for it.
+    /// The CA that issues the region's node certificates. No other CA is trusted for the region.
     package var authorityPEM: String
-    /// Where its nodes listen for nodes. Empty: it is the one that dials.
+    /// The peer addresses of the region's nodes. Empty if the region cannot be dialled, and dials this cluster instead.
     package var endpoints: [NodeAddress]
 
     package init(name: String, clusterID: String, authorityPEM: String, endpoints: [NodeAddress]) {
@@ -21,36 +21,40 @@ package struct Region: Equatable, Sendable {
     }
 }
 
-/// Addresses that the operator gave when he paired the regions. What the nodes say of themselves may not hold from where the other side is.
-package struct GivenEndpoints: Equatable, Sendable {
-    /// Where the other region's nodes can be reached from here. Dialled for as long as the two are paired.
-    package var theirs: [NodeAddress] = []
-    /// Where this cluster's nodes can be reached from there; nil for their peer addresses.
-    package var ours: [NodeAddress]?
+/// The addresses that the operator configured when pairing. The addresses that nodes report may not be reachable from
+/// the other region.
+package struct ConfiguredEndpoints: Equatable, Sendable {
+    /// Where this cluster can reach the other region's nodes. Used for as long as the regions are paired.
+    package var remote: [NodeAddress] = []
+    /// Where the other region can reach this cluster's nodes; nil for their peer addresses.
+    package var local: [NodeAddress]?
 
-    package init(theirs: [NodeAddress] = [], ours: [NodeAddress]? = nil) {
-        self.theirs = theirs
-        self.ours = ours
+    package init(remote: [NodeAddress] = [], local: [NodeAddress]? = nil) {
+        self.remote = remote
+        self.local = local
     }
 }
 
-/// What there is of a region in the state.
+/// A paired region, as stored in the replicated state.
 ///
-/// The numbers are random, so that none comes again when a cluster is restored from a backup.
+/// Session numbers and history IDs are random, so that none repeats after a restore from a backup.
 package struct RegionRecord: Equatable, Sendable {
     package var region: Region
-    package var given = GivenEndpoints()
-    /// No other nodes speak for it.
+    /// The addresses that the operator configured.
+    package var given = ConfiguredEndpoints()
+    /// The nodes that are accepted as members of the region.
     package var members = RegionMembers()
-    /// Whether what it has to hear of waits.
+    /// Whether deliveries to the region are paused.
     package var isPaused = false
-    /// The session in which it may deliver here; 0 before the first.
+    /// The session in which the region may deliver to this cluster; 0 if there is none.
     package var session: UInt64 = 0
-    /// What this cluster remembers of its deliveries goes by this number. A new one after a restore, which forgets some.
+    /// The history ID: identifies this cluster's history of deliveries received from the region. Changes after a
+    /// restore, which may lose some of them.
     var history: UInt64 = 0
-    /// Its own such number, as this cluster last heard it: what was delivered there since is still there.
+    /// The history ID that the region last reported. While it is unchanged, the region still has everything that was
+    /// delivered to it.
     package var theirHistory: UInt64 = 0
-    /// When this cluster last took over from it.
+    /// This cluster's most recent takeover from the region.
     package var promotion: Promotion?
 }
 
@@ -75,21 +79,21 @@ extension RegionRecord {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
             return RegionRecord(
-                region: try reader.region(), given: try reader.givenEndpoints(), members: try reader.regionMembers(), isPaused: try reader.flag(),
+                region: try reader.region(), given: try reader.configuredEndpoints(), members: try reader.regionMembers(), isPaused: try reader.flag(),
                 session: try reader.number(), history: try reader.number(), theirHistory: try reader.number(),
                 promotion: try reader.optional { reader throws(DecodingFailure) in try reader.promotion() })
         }
     }
 }
 
-/// A token with which one region can be paired.
+/// A stored single-use pairing token.
 struct RegionTokenRecord: Equatable, Sendable {
     private static let format: UInt8 = 1
 
-    /// Who knows it can use the token. So the row has it sealed, and stands under its hash.
+    /// Anyone who knows this key can use the token, so the row is sealed and stored under the key's hash.
     var key: Digest
     var expiresAt: Timestamp
-    /// The cluster that was paired with it.
+    /// The cluster that used the token; nil while it is unused.
     var clusterID: String?
 
     func encode() -> [UInt8] {
@@ -111,7 +115,7 @@ struct RegionTokenRecord: Equatable, Sendable {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
             return RegionTokenRecord(
-                key: try reader.digest(), expiresAt: try reader.timestamp(), clusterID: try reader.optionalText(max: Limits.clusterIDBytesMax))
+                key: try reader.digest(), expiresAt: try reader.timestamp(), clusterID: try reader.optionalText(max: StateLimits.clusterIDBytesMax))
         }
     }
 }
@@ -124,31 +128,32 @@ extension ByteWriter {
         write(list: region.endpoints) { $0.write($1) }
     }
 
-    mutating func write(_ given: GivenEndpoints) {
-        write(list: given.theirs) { $0.write($1) }
-        write(optional: given.ours) { $0.write(list: $1) { $0.write($1) } }
+    mutating func write(_ configured: ConfiguredEndpoints) {
+        write(list: configured.remote) { $0.write($1) }
+        write(optional: configured.local) { $0.write(list: $1) { $0.write($1) } }
     }
 }
 
 extension Region {
-    /// Whether a region may have that name. It stands in every ARN and signature, so it keeps to the characters of AWS's own.
-    static func isName(_ text: String) -> Bool { RegionName.isValid(text) }
+    /// Whether `text` is a valid region name. Names appear in every ARN and signature, so they are limited to the
+    /// characters that AWS uses.
+    static func isValidName(_ text: String) -> Bool { RegionName.isValid(text) }
 }
 
 extension ByteReader {
-    mutating func regionName() throws(DecodingFailure) -> String { try text(max: Limits.regionBytesMax) }
+    mutating func regionName() throws(DecodingFailure) -> String { try text(max: StateLimits.regionBytesMax) }
 
     mutating func region() throws(DecodingFailure) -> Region {
         Region(
-            name: try regionName(), clusterID: try text(max: Limits.clusterIDBytesMax), authorityPEM: try text(max: Limits.certificateBytesMax),
+            name: try regionName(), clusterID: try text(max: StateLimits.clusterIDBytesMax), authorityPEM: try text(max: StateLimits.certificateBytesMax),
             endpoints: try storedEndpoints())
     }
 
-    mutating func givenEndpoints() throws(DecodingFailure) -> GivenEndpoints {
-        GivenEndpoints(theirs: try storedEndpoints(), ours: try optional { reader throws(DecodingFailure) in try reader.storedEndpoints() })
+    mutating func configuredEndpoints() throws(DecodingFailure) -> ConfiguredEndpoints {
+        ConfiguredEndpoints(remote: try storedEndpoints(), local: try optional { reader throws(DecodingFailure) in try reader.storedEndpoints() })
     }
 
     mutating func storedEndpoints() throws(DecodingFailure) -> [NodeAddress] {
-        try list(max: Limits.regionEndpointsMax) { reader throws(DecodingFailure) in try reader.nodeAddress() }
+        try list(max: StateLimits.regionEndpointsMax) { reader throws(DecodingFailure) in try reader.nodeAddress() }
     }
 }

@@ -1,11 +1,12 @@
 package import ByteCodec
 internal import State
 
-/// What a ``RegionCommand`` answers to another region.
+/// The result of a ``RegionCommand``, to be returned to the other region.
 package enum RegionAnswer: Equatable, Sendable {
-    /// A region may deliver in this session, and finds what it delivered under the same `history` before.
+    /// The region may deliver in this session. Everything that it delivered earlier under the same `history` ID is
+    /// still here.
     case session(UInt64, history: UInt64)
-    /// What became of each delivery of a batch.
+    /// The result of each delivery in a batch.
     case deliveries([DeliveryResult])
 }
 
@@ -29,7 +30,7 @@ extension RegionAnswer: StateAnswer {
         switch Tag(rawValue: UInt8(tag)) {
         case .session: self = .session(try reader.number(), history: try reader.number())
         case .deliveries:
-            self = .deliveries(try reader.list(max: Limits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in try reader.deliveryResult() })
+            self = .deliveries(try reader.list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in try reader.deliveryResult() })
         case nil: throw .unknownValue
         }
     }

@@ -30,7 +30,7 @@ private enum RegionCommandTag: UInt8 {
     case setLevel = 45
 }
 
-/// What a ``ReplicaRequest`` says about secrets that have the name already.
+/// Encodes whether a ``ReplicaRequest`` may overwrite existing secrets with the same name.
 private enum OverwriteTag: UInt8 {
     case none = 0
     case forced = 1
@@ -129,7 +129,8 @@ extension ByteWriter {
         }
     }
 
-    /// An expiry stands behind a zero, where a value would begin with the length of its key reference, which is never empty.
+    /// An optional expiry is marked by a zero byte. This is unambiguous, because a value starts with the length of its
+    /// key reference, which is never empty.
     mutating func write(replica copy: SecretCopy<ReplicaValue>) {
         write(copy) {
             $0.write($1.fingerprint)
@@ -142,14 +143,14 @@ extension ByteWriter {
     }
 
     private mutating func write(_ request: ReplicaRequest) {
-        write(request.places)
+        write(request.targets)
         guard let requester = request.requester else { return write(request.isForced) }
         write(OverwriteTag.forcedByRequester.rawValue)
         write(field: requester)
     }
 
-    mutating func write(_ places: [ReplicaRequest.Place]) {
-        write(list: places) {
+    mutating func write(_ targets: [ReplicaRequest.Target]) {
+        write(list: targets) {
             $0.write($1.region)
             $0.write(optional: $1.kmsKeyID) { $0.write($1) }
         }
@@ -164,7 +165,7 @@ extension ByteReader {
         case .pair:
             return .pair(
                 try region(), token: try optional { reader throws(DecodingFailure) in try reader.digest() },
-                given: try optional { reader throws(DecodingFailure) in try reader.givenEndpoints() })
+                given: try optional { reader throws(DecodingFailure) in try reader.configuredEndpoints() })
         case .setPaused: return .setPaused(try flag(), region: try regionName())
         case .setEndpoints: return .setEndpoints(try storedEndpoints(), region: try regionName())
         case .setMembers: return .setMembers(try regionMembers(), region: try regionName())
@@ -183,51 +184,51 @@ extension ByteReader {
         case .settleAccounts:
             let region = try regionName()
             return .settleAccounts(
-                region: region, try list(max: Limits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in try reader.waitingAccount() })
+                region: region, try list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in try reader.pendingAccount() })
         case .beginSession: return .beginSession(from: try regionName())
         case .changeHistory: return .changeHistory(of: try regionName(), to: try number())
         case .deliver:
             let (region, session) = (try regionName(), try number(UInt64.self))
-            let copies = try list(max: Limits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in try reader.replicaCopy() }
+            let copies = try list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in try reader.replicaCopy() }
             return .deliver(from: region, session: session, copies)
         case .settle:
             let region = try regionName()
             return .settle(
-                region: region, try list(max: Limits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in try reader.settlement() })
+                region: region, try list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in try reader.settlement() })
         }
     }
 
     mutating func replicaCopy() throws(DecodingFailure) -> SecretCopy<ReplicaValue> {
         try secretCopy { reader throws(DecodingFailure) in
             let fingerprint = try reader.digest()
-            var ahead = reader
+            var lookahead = reader
             var expiry: Expiry?
-            if try ahead.number(UInt8.self) == 0 {
-                expiry = try ahead.expiry()
-                reader = ahead
+            if try lookahead.number(UInt8.self) == 0 {
+                expiry = try lookahead.expiry()
+                reader = lookahead
             }
             return ReplicaValue(value: try reader.encryptedValue(), fingerprint: fingerprint, expiry: expiry)
         }
     }
 
     mutating func regionNames() throws(DecodingFailure) -> [String] {
-        try list(max: Limits.regionsPerRequestMax) { reader throws(DecodingFailure) in try reader.regionName() }
+        try list(max: StateLimits.regionsPerRequestMax) { reader throws(DecodingFailure) in try reader.regionName() }
     }
 
     private mutating func replicaRequest() throws(DecodingFailure) -> ReplicaRequest {
-        var request = ReplicaRequest(try places(max: Limits.regionsPerRequestMax))
+        var request = ReplicaRequest(try replicaTargets(max: StateLimits.regionsPerRequestMax))
         guard let tag = OverwriteTag(rawValue: try number()) else { throw .unknownValue }
         request.isForced = tag != .none
         if tag == .forcedByRequester { request.requester = try field() }
         return request
     }
 
-    /// The replicas of a secret but one.
-    mutating func siblings() throws(DecodingFailure) -> [ReplicaRequest.Place] { try places(max: Limits.replicasPerSecretMax - 1) }
+    /// Reads a secret's other replicas, of which there is at most one fewer than the limit.
+    mutating func siblings() throws(DecodingFailure) -> [ReplicaRequest.Target] { try replicaTargets(max: StateLimits.replicasPerSecretMax - 1) }
 
-    private mutating func places(max: Int) throws(DecodingFailure) -> [ReplicaRequest.Place] {
+    private mutating func replicaTargets(max: Int) throws(DecodingFailure) -> [ReplicaRequest.Target] {
         try list(max: max) { reader throws(DecodingFailure) in
-            ReplicaRequest.Place(region: try reader.regionName(), kmsKeyID: try reader.optionalText(max: Limits.kmsKeyIDBytesMax))
+            ReplicaRequest.Target(region: try reader.regionName(), kmsKeyID: try reader.optionalText(max: StateLimits.kmsKeyIDBytesMax))
         }
     }
 }

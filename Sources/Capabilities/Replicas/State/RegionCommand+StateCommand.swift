@@ -23,21 +23,21 @@ extension RegionCommand: StateCommand {
         case .createSecret(let command, let request): request.requester == nil ? max(command.version?.level ?? .v0_1, .v0_5) : .v0_9
         case .addReplicas(_, let request): request.requester == nil ? .v0_5 : .v0_9
         case .deliver(_, _, let copies): copies.map { $0.hasExpiryOrAuthor ? .v0_9 : $0.level }.max() ?? .v0_5
-        case .settle(_, let settlements): settlements.contains(where: \.result.refusesOverwrite) ? .v0_9 : .v0_5
+        case .settle(_, let settlements): settlements.contains(where: \.result.isOverwriteRefusal) ? .v0_9 : .v0_5
         case .rejoinAsPlanned, .restoreReplaced, .settleAccounts, .setLevel: .v0_9
         }
     }
 
     package func effects(in schema: Schema) -> CommandEffects {
         switch self {
-        // Access keys are looked up without waiting for a commit.
+        // Commit before answering, because access key lookups do not wait for a commit.
         case .accounts(.store): CommandEffects(resource: nil, others: [], rights: .ofAccount, commit: .beforeAnswer)
         case .deliver(_, _, let copies):
             CommandEffects(
-                resource: nil, others: copies.map(\.resource), rights: copies.allSatisfy(\.isAboutRead) ? .unchanged : .resourcePolicy,
+                resource: nil, others: copies.map(\.resource), rights: copies.allSatisfy(\.isReadNotification) ? .unchanged : .resourcePolicy,
                 commit: .whenDue)
         case .restoreReplaced: effects(changing: .resourcePolicy)
-        // Policies ask where the primary is.
+        // Policies can depend on the primary's region.
         case .promote, .takeOver: effects(changing: .ofResource)
         case .settle(_, let settlements): effects(changing: settlements.contains { $0.result == .takenOver } ? .ofResource : .unchanged)
         case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .setLevel, .remove, .beginPromotion, .accounts(.share),
@@ -47,11 +47,11 @@ extension RegionCommand: StateCommand {
         }
     }
 
-    private func effects(changing rights: CommandEffects.Rights) -> CommandEffects {
+    private func effects(changing rights: CommandEffects.PermissionChange) -> CommandEffects {
         CommandEffects(resource: secret?.rawValue, others: [], rights: rights, commit: .whenDue)
     }
 
-    /// The secret of the mutation's account that it changes.
+    /// The secret in the mutation's account that the command changes, if any.
     private var secret: SecretName? {
         switch self {
         case .createSecret(let command, _): command.secret.name
@@ -76,7 +76,7 @@ extension RegionCommand: StateCommand {
         }
     }
 
-    package var claimsPresent: Bool { true }
+    package var requiresConfirmedTime: Bool { true }
 
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] {
         switch self {
@@ -91,25 +91,25 @@ extension RegionCommand: StateCommand {
         }
     }
 
-    package func protection(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
+    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
         try transition.protection(ofSecret: secret, in: txn)
     }
 
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
 
-    package func noteActs(of outcome: Outcome, in transition: inout Transition) {
+    package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
         let (scope, account) = (transition.store.scope, transition.mutation.account)
         switch self {
-        case .pair(let region, _, _): transition.note("RegionPaired", ["region": region.name])
+        case .pair(let region, _, _): transition.recordSystemEvent("RegionPaired", ["region": region.name])
         case .takeOver(let secret): transition.note("ReplicaTakenOver", on: scope.arn(account: account, secret))
         case .deliver(let region, _, let copies):
             guard case .deliveries(let results)? = outcome.regionAnswer else { break }
-            for (copy, result) in zip(copies, results) where !copy.isAboutRead {
+            for (copy, result) in zip(copies, results) where !copy.isReadNotification {
                 transition.note("ReplicationReceived", on: scope.arn(account: copy.account, copy.secret), region: region, result)
             }
         case .accounts(.store(let part, let region, _)):
             if part.isLast, outcome == .deliveries([.done]) {
-                transition.note("AccountReceived", ["account": account.description, "region": region])
+                transition.recordSystemEvent("AccountReceived", ["account": account.description, "region": region])
             }
         case .createToken, .setPaused, .setEndpoints, .setMembers, .setLevel, .remove, .beginPromotion, .accounts(.share), .accounts(.follow),
             .accounts(.replace), .accounts(.leave), .accounts(.announce), .createSecret, .addReplicas, .removeReplicas, .promote, .rejoin,
@@ -118,7 +118,7 @@ extension RegionCommand: StateCommand {
         }
     }
 
-    package func record(_ outcome: Outcome, in fields: inout AuditFields) {
+    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {
         guard let answer = outcome.secretAnswer else { return }
         let version: NewVersion? = if case .createSecret(let command, _) = self { command.version } else { nil }
         fields.add(answer, writing: version)
@@ -126,7 +126,7 @@ extension RegionCommand: StateCommand {
 }
 
 extension Transition {
-    /// Puts on record what became of a delivery.
+    /// Records the result of a delivery in the audit trail.
     mutating func note(_ action: String, on secret: SecretARN, region: String, _ result: DeliveryResult) {
         note(action, on: secret, ["region": region], error: result == .done ? nil : "\(result)")
     }
@@ -135,12 +135,13 @@ extension Transition {
 extension SecretCopy {
     var resource: ResourceKey { SecretKey(account: account, name: secret.name).resource }
 
-    /// Whether it brings no value, and so at most a policy, tags, labels, or the end of a replica.
+    /// Whether the copy carries no values, and so at most changes a policy, tags or labels, or ends a replica. Such
+    /// copies can revoke access, and are accepted even when disk space is low.
     package var canRevoke: Bool {
         switch change {
         case .stored(let content): content.versions.allSatisfy { $0.value == nil }
         case .values: false
-        default: !isAboutRead
+        default: !isReadNotification
         }
     }
 }
@@ -154,7 +155,7 @@ extension SecretCopy<ReplicaValue> {
         }
     }
 
-    /// The data keys of its values.
+    /// The wrapped data keys of the copy's values.
     var wrappedKeys: [WrappedKey] {
         var found: [WrappedKey] = []
         _ = mapValues { _, replica -> ReplicaValue? in

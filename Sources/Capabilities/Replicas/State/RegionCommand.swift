@@ -4,64 +4,69 @@ package import Encodings
 package import Secrets
 package import State
 
-/// What concerns other regions. Those about one secret are of the mutation's account; in the others it plays no part.
+/// Commands for cross-region replication. Commands about one secret or account apply to the mutation's account; the
+/// others ignore it.
 package enum RegionCommand: Equatable, Sendable {
     // MARK: Regions
 
-    /// Lets one region be paired until then, if it proves that it knows `key`.
+    /// Allows one region that proves it knows `key` to pair before `expiresAt`.
     case createToken(key: Digest, expiresAt: Timestamp)
-    /// Makes the region known, or its new endpoints. With a token, which is used up: the other side has shown that it knows it. Else this side's
-    /// operator has paired the two, and gave these addresses.
-    case pair(Region, token: Digest?, given: GivenEndpoints? = nil)
+    /// Adds a region or updates its endpoints. With a token, the other side proved that it knows the token, which is
+    /// now consumed. Without one, the local operator started the pairing and configured the `given` addresses.
+    case pair(Region, token: Digest?, given: ConfiguredEndpoints? = nil)
     case setPaused(Bool, region: String)
-    /// The region has told where its nodes are now.
+    /// Stores the addresses that the region reported.
     case setEndpoints([NodeAddress], region: String)
-    /// The region has told who its nodes are. What is older than what is known changes nothing.
+    /// Stores the membership that the region reported, unless the stored one is newer.
     case setMembers(RegionMembers, region: String)
-    /// The region has told its level: see ``RegionLevel``.
+    /// Stores the feature level that the region reported. See ``RegionLevel``.
     case setLevel(FeatureLevel, region: String)
-    /// Secrets have no replicas there any more. What is a replica here stays one, read-only, until it is promoted.
+    /// Removes the pairing and stops replicating to the region. Local replicas of its secrets stay read-only until they
+    /// are promoted.
     case remove(region: String)
-    /// The region is lost. Puts that on record, and moves the home of the accounts here if it was there. A ``takeOver(_:)`` of each secret follows.
+    /// Records the takeover from a lost region, and moves the home of the accounts here if it was there. Followed by a
+    /// ``takeOver(_:)`` for each secret.
     case beginPromotion(from: String, number: UInt32)
     case accounts(AccountsCommand)
 
     // MARK: Secrets
 
     case createSecret(CreateSecret, ReplicaRequest)
-    /// Adds regions to those that have a replica, or tries again there.
+    /// Adds replica regions, or retries replication to existing ones.
     case addReplicas(SecretReference, ReplicaRequest)
     /// Regions without a replica are ignored.
     case removeReplicas(SecretReference, regions: [String])
-    /// Makes a replica a secret of its own.
+    /// Turns a replica into a standalone secret.
     case promote(SecretReference)
-    /// The same, because the region of its primary is lost. When that is back, it is read-only there.
+    /// Promotes a replica because the primary's region is lost. When that region returns, its secret becomes read-only.
     case takeOver(SecretReference)
-    /// Secrets and accounts that a region has taken over are to follow those there.
+    /// Makes the secrets and accounts that a region has taken over follow that region.
     case rejoin(region: String)
-    /// The same, if they are still those of ``RejoinPlan/digest``; else it fails with ``StoreFailure/accessChanged``.
+    /// Like `rejoin`, but fails with ``StoreFailure/accessChanged`` unless ``RejoinPlan/digest`` still equals `plan`.
     case rejoinAsPlanned(region: String, plan: Digest, keepsHistory: Bool)
-    /// Makes a ``ReplacedSecret`` a secret again, if its name is free.
+    /// Restores a ``ReplacedSecret``, if its name is free.
     case restoreReplaced(SecretReference)
 
     // MARK: Deliveries
 
-    /// A region is about to deliver: what it sent in earlier sessions counts no more. The answer is ``RegionAnswer/session(_:history:)``.
+    /// Starts a delivery session for a region, and fences off deliveries from its earlier sessions. The answer is
+    /// ``RegionAnswer/session(_:history:)``.
     case beginSession(from: String)
-    /// A region goes by another history than before. One of the two clusters has forgotten something, or they have just met: every secret with a
-    /// replica there is delivered again.
+    /// Stores a region's history ID. If the ID changed, one of the clusters has lost state or they were just paired, so
+    /// every secret with a replica there is delivered again.
     case changeHistory(of: String, to: UInt64)
-    /// The answer is ``RegionAnswer/deliveries(_:)``, a result for each.
+    /// Applies a batch of copies. The answer is ``RegionAnswer/deliveries(_:)``, with one result per copy.
     case deliver(from: String, session: UInt64, [SecretCopy<ReplicaValue>])
+    /// Records the results of deliveries to the region.
     case settle(region: String, [Settlement])
-    /// The region has confirmed these changes of shared accounts, or takes none.
-    case settleAccounts(region: String, [WaitingAccount])
+    /// Clears pending changes of shared accounts, because the region has confirmed them or does not follow.
+    case settleAccounts(region: String, [PendingAccount])
 }
 
 extension Command {
     static func region(_ command: RegionCommand) -> Command { Command(command) }
 
-    /// Creates a secret, and its replicas if there are to be any.
+    /// Creates a secret, together with its replicas if any are requested.
     package static func createSecret(_ secret: CreateSecret, replicas: ReplicaRequest?) -> Command {
         replicas.map { .region(.createSecret(secret, $0)) } ?? .createSecret(secret)
     }
@@ -69,9 +74,9 @@ extension Command {
 
 /// The regions that a secret is to be replicated to.
 package struct ReplicaRequest: Equatable, Sendable {
-    package struct Place: Equatable, Sendable {
+    package struct Target: Equatable, Sendable {
         package var region: String
-        /// nil for the default key.
+        /// The replica's KMS key; nil for the default key.
         package var kmsKeyID: String?
 
         package init(region: String, kmsKeyID: String? = nil) {
@@ -80,14 +85,14 @@ package struct ReplicaRequest: Equatable, Sendable {
         }
     }
 
-    package var places: [Place]
+    package var targets: [Target]
     /// `ForceOverwriteReplicaSecret`
     package var isForced: Bool
-    /// Who forces it: see ``OverwriteAuthorizer``. Nil below ``FeatureLevel/v0_9``.
+    /// The caller that forces the overwrite. See ``OverwriteAuthorizer``. Nil below ``FeatureLevel/v0_9``.
     package var requester: [UInt8]?
 
-    package init(_ places: [Place], isForced: Bool = false) {
-        self.places = places
+    package init(_ targets: [Target], isForced: Bool = false) {
+        self.targets = targets
         self.isForced = isForced
     }
 }
@@ -97,41 +102,42 @@ package enum RegionFailure: Error, Hashable, Sendable {
     // MARK: Regions
 
     case regionNotFound(String)
-    /// The name is that of this cluster's own region.
+    /// The name is this cluster's own region.
     case ownRegion
-    /// Another cluster is known by that name.
+    /// Another cluster is already paired under that name.
     case regionTaken(String)
     case tokenUnknown
     case tokenExpired
     case tokenUsed
-    /// ``Limits/regionTokensMax`` are there.
+    /// ``Limits/regionTokensMax`` tokens are already stored.
     case tooManyTokens
-    /// The session in which this was delivered is over.
+    /// The delivery belongs to a session that has ended.
     case sessionEnded
-    /// That region is home to the accounts.
+    /// The named region is the home of the accounts.
     case homeIs(String)
 
     // MARK: Secrets
 
-    /// It can be changed in the region of its primary alone.
+    /// The secret is a replica, and can be changed only in its primary's region.
     case isReplica
-    /// The secret was to be promoted, and is no replica.
+    /// The secret cannot be promoted, because it is not a replica.
     case notReplica
-    /// The same, of one that has replicas itself.
+    /// The secret cannot be promoted, because it is a primary with replicas.
     case isPrimary
-    /// It cannot be deleted while it has replicas.
+    /// The secret cannot be deleted while it has replicas.
     case hasReplicas(SecretARN, regions: [String])
-    /// More than ``Limits/replicasPerSecretMax``.
+    /// The request would exceed ``Limits/replicasPerSecretMax``.
     case tooManyReplicas
 
     // MARK: Replicas in other accounts
 
-    /// Only its tags and its policy can be changed.
+    /// The secret is a cross-account replica, so only its tags and policy can be changed.
     case isAccountReplica
-    /// It cannot be deleted while it is associated.
+    /// The secret cannot be deleted while it is associated with a replica.
     case hasAccountReplica
+    /// The secret is already associated with a different replica.
     case secondAccountReplica
-    /// The two secrets do not name each other.
+    /// The two secrets are not linked to each other.
     case notItsReplica
 }
 

@@ -2,10 +2,10 @@ import ByteCodec
 import LMDB
 package import State
 
-/// The level that a paired region told in its last greeting. From ``FeatureLevel/v0_9`` on.
+/// The feature level that a paired region reported in its last greeting. Since ``FeatureLevel/v0_9``.
 ///
-/// It is in the state because any node may change an account that the region shares, and only the leader speaks with the region. Its row is in the
-/// table `regions`, under the region's name.
+/// The level is kept in the replicated state because any node may change a shared account, while only the leader talks
+/// to the region. The row is in the table `regions`, keyed by the region's name.
 struct RegionLevel: Equatable {
     private static let format: UInt8 = 1
 
@@ -34,7 +34,7 @@ extension RegionLevel {
 }
 
 extension StateStore {
-    /// Nil for a region that has not greeted since this cluster came to ``FeatureLevel/v0_9``.
+    /// Returns nil if no greeting has been exchanged with the region since this cluster reached ``FeatureLevel/v0_9``.
     package func level(ofRegion name: String) throws -> FeatureLevel? {
         try environment.read { txn -> FeatureLevel? in
             guard let row = try open(tables.regions, key: RegionLevel.key(of: name).span.bytes, in: txn) else { return nil }

@@ -2,10 +2,10 @@ package import ByteCodec
 package import Raft
 package import State
 
-/// The nodes of a region, as they themselves tell the regions that theirs is paired with.
+/// The membership of a region, as its nodes report it to paired regions.
 package struct RegionMembers: Equatable, Sendable {
     package var active: [NodeID]
-    /// When a node was removed last, by the region's own clocks.
+    /// The time of the most recent node removal, by the region's own clocks.
     package var removedAt: Timestamp
 
     package init(active: [NodeID] = [], removedAt: Timestamp = Timestamp(millisecondsSince1970: 0)) {
@@ -13,14 +13,15 @@ package struct RegionMembers: Equatable, Sendable {
         self.removedAt = removedAt
     }
 
-    /// Whether a node belongs to them, or may have joined since.
+    /// Whether a node is a known member, or may have joined since: its certificate was issued after the last removal.
     ///
-    /// - Parameter time: When its certificate was issued, in seconds since 1970.
+    /// - Parameter time: When the node's certificate was issued, in seconds since 1970.
     package func admits(_ node: NodeID, issuedAt time: Int64) -> Bool {
         active.contains(node) || Timestamp(millisecondsSince1970: time * 1_000) >= removedAt
     }
 
-    /// Whether they replace `other`. A node that was removed, or is behind, knows of fewer removals or fewer nodes.
+    /// Whether this membership replaces `other`. A removed or lagging node reports an earlier removal time or fewer
+    /// nodes.
     package func isNewer(than other: RegionMembers) -> Bool {
         removedAt > other.removedAt || removedAt == other.removedAt && active.count > other.active.count
     }
@@ -36,7 +37,7 @@ extension ByteWriter {
 extension ByteReader {
     package mutating func regionMembers() throws(DecodingFailure) -> RegionMembers {
         RegionMembers(
-            active: try list(max: Limits.regionEndpointsMax) { reader throws(DecodingFailure) in NodeID(try reader.number()) },
+            active: try list(max: StateLimits.regionEndpointsMax) { reader throws(DecodingFailure) in NodeID(try reader.number()) },
             removedAt: try timestamp())
     }
 }

@@ -4,25 +4,26 @@ import LMDB
 package import Secrets
 package import State
 
-/// What becomes of this region's secrets and accounts when they follow the region that took them over.
+/// Describes what happens to this region's secrets and accounts when they start to follow the region that took them
+/// over.
 package struct RejoinPlan: Sendable {
     package struct Secret: Sendable {
         package var account: AccountID
         package var secret: SecretReference
-        /// Written after the last delivery.
-        package var neverArrived: [VersionID]
-        /// These go, or may have to make room, unless the new primary has a label on them.
+        /// Versions written after the last delivery, which the new primary never received.
+        package var undelivered: [VersionID]
+        /// Versions that are removed, or may be evicted to make room, unless the new primary has a label on them.
         package var removed: [VersionID]
-        /// How many others it has. They stay.
+        /// The number of other versions, which are kept.
         package var keptCount: Int
     }
 
     package var secrets: [Secret]
-    /// Those whose users, roles and policies are replaced.
+    /// The accounts whose users, roles and policies are replaced.
     package var accounts: [AccountID]
-    /// Never below ``FeatureLevel/v0_9``.
+    /// Always false below ``FeatureLevel/v0_9``.
     package var keepsHistory: Bool
-    /// Tells it from every other plan. The secrets are read-only, so their names stand for their versions.
+    /// A hash that identifies the plan. The secrets are read-only, so hashing their names also covers their versions.
     package var digest: Digest
 }
 
@@ -30,17 +31,17 @@ extension StateStore {
     package func rejoinPlan(_ region: String, keepingHistory: Bool) throws -> RejoinPlan {
         try environment.read { txn in
             let keepsHistory = try level(in: txn) >= .v0_9 && keepingHistory
-            // The new primary may send that many that are not here.
-            let room = keepsHistory ? Limits.versionsPerSecretMax - Limits.labelsPerSecretInAllMax : 0
+            // Reserve space for the labelled versions that the new primary may send.
+            let keptMax = keepsHistory ? StateLimits.versionsPerSecretMax - StateLimits.totalLabelsPerSecretMax : 0
             var secrets: [RejoinPlan.Secret] = []
             try forEachReplication(in: txn) { row in
                 guard let successor = row.replication.successor, successor.region == region, var record = try record(row.key, in: txn) else { return }
                 try loadVersions(into: &record, in: txn)
-                let neverArrived = record.versions.filter { $0.valueNumber > successor.valuesThrough ?? 0 }.map(\.id)
+                let undelivered = record.versions.filter { $0.valueNumber > successor.valuesThrough ?? 0 }.map(\.id)
                 secrets.append(
                     RejoinPlan.Secret(
-                        account: record.account, secret: record.reference, neverArrived: neverArrived,
-                        removed: record.versions.dropLast(room).map(\.id), keptCount: min(room, record.versions.count)))
+                        account: record.account, secret: record.reference, undelivered: undelivered,
+                        removed: record.versions.dropLast(keptMax).map(\.id), keptCount: min(keptMax, record.versions.count)))
             }
             return RejoinPlan(
                 secrets: secrets, accounts: try rejoiningAccounts(region, in: txn), keepsHistory: keepsHistory,
@@ -48,7 +49,7 @@ extension StateStore {
         }
     }
 
-    /// `apply` compares it, so it never changes.
+    /// `apply` compares this digest, so its computation must never change.
     func rejoinDigest(_ region: String, keepsHistory: Bool, in txn: borrowing some Transaction & ~Copyable) throws -> Digest {
         var bytes: [UInt8] = []
         bytes.write(keepsHistory)
@@ -62,7 +63,7 @@ extension StateStore {
     }
 
     private func rejoiningAccounts(_ region: String, in txn: borrowing some Transaction & ~Copyable) throws -> [AccountID] {
-        guard let home = try accountsHome(in: txn), home.region == region, home.wasHere else { return [] }
-        return try accountTies(in: txn).filter { $0.tie == .contested }.map(\.account)
+        guard let home = try accountsHome(in: txn), home.region == region, home.isSuperseded else { return [] }
+        return try accountSyncStates(in: txn).filter { $0.tie == .contested }.map(\.account)
     }
 }

@@ -4,13 +4,13 @@ internal import LMDB
 internal import Secrets
 internal import State
 
-/// The replicated secrets that need an operator. Their rows have no times.
+/// Indexes the replicated secrets that need an operator's attention. Entries have no meaningful timestamp.
 enum ReplicationGroup: RowGroup {
-    /// That region has taken the secret over, and the secret here does not follow yet.
+    /// The region has taken over the secret, and the local secret has not rejoined yet.
     case superseded(by: String)
-    /// That region had the primary, and does not follow this one yet.
+    /// The region had the primary, and has not rejoined this region yet.
     case notFollowed(by: String)
-    /// A replica in another region has failed for another reason.
+    /// A replica in another region has failed for any other reason.
     case failed(AccountID)
 
     static var table: TableDescription { .replication }
@@ -27,10 +27,10 @@ enum ReplicationGroup: RowGroup {
     }
 }
 
-/// The changes that wait for a replica, by the time since which they wait.
+/// Indexes the pending deliveries, ordered by the time they became pending.
 enum DeliveryGroup: RowGroup {
-    case waiting(for: String)
-    /// The last copy to a replica in another account has failed. By the primary's account.
+    case pending(for: String)
+    /// The last copy to a cross-account replica failed. Grouped by the primary's account.
     case failedCopy(AccountID)
 
     static var table: TableDescription { .deliveries }
@@ -42,26 +42,27 @@ enum DeliveryGroup: RowGroup {
             return try reader.regionName()
         }
         guard let since = row.changedSince else { return [:] }
-        guard region == AccountLink.queue, try store.failedCopy(of: row, in: txn) != nil else { return [.waiting(for: region): since] }
-        return [.waiting(for: region): since, .failedCopy(row.key.account): since]
+        guard region == AccountLink.queueName, try store.failedCopy(of: row, in: txn) != nil else { return [.pending(for: region): since] }
+        return [.pending(for: region): since, .failedCopy(row.key.account): since]
     }
 }
 
 extension StateStore {
-    /// The replica in another account that a waiting change is for; nil unless the last copy has failed.
+    /// Returns the cross-account association of a pending delivery if its last copy failed; otherwise nil.
     func failedCopy(of row: DeliveryRow, in txn: borrowing ReadTransaction) throws -> AccountLink.Association? {
         guard let record = try record(row.key, in: txn), case .primary(let association)? = try accountLink(of: record, in: txn) else { return nil }
         return association.result == .done ? nil : association
     }
 
-    /// The regions that have taken over from this one and that it does not follow yet, each with the number of its secrets.
+    /// The regions that have taken over from this one and that it has not rejoined yet, each with the number of secrets
+    /// taken over.
     func successors() throws -> [String: Int] {
         var counts = try withIndex(ReplicationGroup.self) { index, _ in
             index.entries.reduce(into: [String: Int]()) { counts, group in
                 if case .superseded(let region) = group.key { counts[region] = group.value.count }
             }
         }
-        if let home = try accountsHome(), home.wasHere { counts[home.region, default: 0] += 0 }
+        if let home = try accountsHome(), home.isSuperseded { counts[home.region, default: 0] += 0 }
         return counts
     }
 }

@@ -4,9 +4,9 @@ import LMDB
 import Secrets
 package import State
 
-/// The KMS key that a replica is to be under.
+/// The KMS key that must encrypt a replica's values, or the reason why it is unusable.
 enum ReplicaKey {
-    /// Nil for the default key.
+    /// A nil ID means the default key.
     case usable(KeyID?)
     case unusable(DeliveryResult)
 }
@@ -17,28 +17,29 @@ extension StateStore {
     }
 
     func replicaKey(named text: String?, for account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> ReplicaKey {
-        guard let text, !DefaultKey.isMeant(by: text) else { return .usable(nil) }
+        guard let text, !DefaultKey.isIdentified(by: text) else { return .usable(nil) }
         guard let name = try? KeyName(text, for: account, in: scope), let id = try keyID(name, in: txn), let key = try key(id, in: txn) else {
             return .unusable(.keyNotFound)
         }
         return key.failure(in: scope).map { .unusable(DeliveryResult($0)) } ?? .usable(id)
     }
 
-    /// The version that was delivered before, if it is under that key.
-    func version<Value>(
+    /// Returns the stored version that matches `copied`, provided that it is encrypted under `key`.
+    func matchingVersion<Value>(
         of record: SecretRecord, sameAs copied: SecretCopy<Value>.Version, under key: KeyID?, in txn: borrowing some Transaction & ~Copyable
     ) throws -> SecretVersion? {
         guard let version = record.version(copied.id), version.kind == copied.kind, version.createdAt == copied.createdAt else { return nil }
-        return try encryptedValue(of: version, in: txn)?.isUnder(key) == true ? version : nil
+        return try encryptedValue(of: version, in: txn)?.isEncryptedUnder(key) == true ? version : nil
     }
 }
 
 extension EncryptedValue {
-    func isUnder(_ key: KeyID?) -> Bool { KeyGeneration(reference: keyReference)?.key == key }
+    func isEncryptedUnder(_ key: KeyID?) -> Bool { KeyGeneration(reference: keyReference)?.key == key }
 }
 
 extension SecretCopy.Content {
-    /// Whether a secret that is there stays under its key. A former primary may have one that its successor does not know.
+    /// Whether an existing secret keeps its own KMS key. A former primary may use a key that its successor does not
+    /// know.
     var keepsKey: Bool { kmsKeyID == nil && promotion > 0 }
 }
 
@@ -52,15 +53,15 @@ extension DeliveryResult {
             }
     }
 
-    /// Whether the change goes on waiting, for a key that may be usable again, or for room.
-    package var isPassing: Bool { [.keyDisabled, .keyPendingDeletion, .unreadable, .keyDenied, .diskLow].contains(self) }
+    /// Whether the change stays pending, because the key may become usable again or disk space may be freed.
+    package var isRetryable: Bool { [.keyDisabled, .keyPendingDeletion, .unreadable, .keyDenied, .diskLow].contains(self) }
 
-    /// Whether a key or a disk keeps values from the replica.
-    package var holdsUpValues: Bool { isPassing || self == .keyNotFound }
+    /// Whether a key problem or low disk space keeps values from reaching the replica.
+    package var blocksValues: Bool { isRetryable || self == .keyNotFound }
 
-    /// The nearest that a cluster of that level knows.
-    package func known(at level: FeatureLevel) -> DeliveryResult {
-        if isPassing, level < .v0_6 { return .keyNotFound }
+    /// Returns the closest result that a cluster at `level` understands.
+    package func compatibleResult(at level: FeatureLevel) -> DeliveryResult {
+        if isRetryable, level < .v0_6 { return .keyNotFound }
         return self == .diskLow && level < .v0_9 ? .unreadable : self
     }
 }

@@ -3,13 +3,13 @@ package import LMDB
 package import Secrets
 package import State
 
-/// Keeps the replicas of a secret, in other regions and in another account, in line with the secret.
-package struct ReplicasFollower: SecretFollower {
+/// Keeps a secret's cross-region and cross-account replicas in sync with the secret.
+package struct ReplicasFollower: SecretObserver {
     package init() {}
 
     package func attach(to record: inout SecretRecord, in transition: inout Transition, _ txn: borrowing WriteTransaction) throws {
         let store = transition.store
-        if let replication = try store.replication(of: record.number, in: txn, opening: &transition.memory.opened) {
+        if let replication = try store.replication(of: record.number, in: txn, opening: &transition.buffers.opened) {
             record.replication = replication
         }
         if let link = try store.accountLink(of: record, in: txn) { record.annexes[AccountLink.self] = link }
@@ -17,11 +17,11 @@ package struct ReplicasFollower: SecretFollower {
 
     package func checkChange(of record: SecretRecord, in transition: Transition, _ txn: borrowing WriteTransaction) throws {
         guard !record.annexes.isEmpty else { return }
-        if let refusal = record.refusalOfChanges { throw refusal }
+        if let refusal = record.readOnlyRefusal { throw refusal }
         if let link = record.annexes[AccountLink.self] { try transition.check(link, of: record, in: txn) }
     }
 
-    /// The replicas go first (reference, section 3.10).
+    /// A secret can be deleted only after its replicas are removed (reference, section 3.10).
     package func checkDeletion(of record: SecretRecord, in transition: Transition) throws(StoreFailure) {
         guard let replicas = record.replication?.replicas, !replicas.isEmpty else { return }
         throw .region(.hasReplicas(transition.arn(record), regions: replicas.map(\.region)))
@@ -29,18 +29,18 @@ package struct ReplicasFollower: SecretFollower {
 
     package func apply(_ move: UpdateSecretVersionStage, in transition: inout Transition, _ txn: inout WriteTransaction) -> Outcome? { nil }
 
-    package func changed(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
+    package func didChange(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
         if record.annexes.areAttached, record.annexes.isEmpty { return }
-        try transition.tellReplicas(of: record, in: &txn)
+        try transition.enqueueForReplicas(of: record, in: &txn)
         guard !record.annexes.areAttached || record.annexes[AccountLink.self] != nil else { return }
-        try transition.tellAccountReplica(of: record, in: &txn)
+        try transition.enqueueForAccountReplica(of: record, in: &txn)
     }
 
     package func wasRead(_ record: SecretRecord, on day: UTCDay, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
-        try transition.tellPrimary(ofReadOf: record, on: day, in: &txn)
+        try transition.notifyPrimary(ofReadOf: record, on: day, in: &txn)
     }
 
-    package func removed(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
+    package func didRemove(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
         try transition.delete(transition.tables.replication, key: StateKeys.number(record.number).span.bytes, in: &txn)
         try transition.unlink(record, in: &txn)
     }
@@ -49,15 +49,15 @@ package struct ReplicasFollower: SecretFollower {
         try transition.purgeReplaced(secret, in: &txn)
     }
 
-    package func show(_ record: inout SecretRecord, isListed: Bool, in store: StateStore, _ txn: borrowing ReadTransaction) throws {
-        record.replication = try isListed ? store.replication(of: record.number, in: txn) : store.shownReplication(of: record.number, in: txn)
+    package func attachVisibleState(_ record: inout SecretRecord, isListed: Bool, in store: StateStore, _ txn: borrowing ReadTransaction) throws {
+        record.replication = try isListed ? store.replication(of: record.number, in: txn) : store.replicationWithPendingTimes(of: record.number, in: txn)
     }
 
     package func primaryRegion(of record: SecretRecord, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable) throws -> String? {
         try store.replication(of: record.number, in: txn)?.primaryRegion
     }
 
-    package func complete(
+    package func addPolicyAttributes(
         _ protection: inout SecretProtection, of record: SecretRecord, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable
     ) {}
 
@@ -77,7 +77,7 @@ extension AccountLink: SecretAnnex {
 }
 
 extension SecretRecord {
-    /// Where else the secret is: nil if it never was anywhere else, and where nobody has asked.
+    /// The secret's replication state. Nil if the secret was never replicated, or if the state was not loaded.
     package var replication: SecretReplication? {
         get { annexes[SecretReplication.self] }
         set { annexes[SecretReplication.self] = newValue }

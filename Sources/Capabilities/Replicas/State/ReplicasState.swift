@@ -4,7 +4,8 @@ internal import LMDB
 internal import Secrets
 package import State
 
-/// What regions and replicas add to the replicated state. ``ReplicasFollower`` ties it to secrets.
+/// The commands and tables that regions and replicas add to the replicated state. ``ReplicasFollower`` connects them to
+/// secrets.
 package enum ReplicasState {
     package static let description = StateDescription(
         commands: [RegionCommand.self, AccountReplicaCommand.self], answers: [RegionAnswer.self], refusals: [RegionFailure.self],
@@ -18,22 +19,24 @@ extension StateTables {
 }
 
 extension TableDescription {
-    /// A byte for the sort of row, then its name -> sealed ``RegionRecord``, ``RegionTokenRecord``, ``AccountLink``, ``ReplacedSecret`` and others.
-    static let regions = TableDescription("regions", place: 14, sweep: .regionRows, verify: nil)
+    /// Row type byte, then the row's name -> sealed ``RegionRecord``, ``RegionTokenRecord``, ``AccountLink``,
+    /// ``ReplacedSecret`` and others.
+    static let regions = TableDescription("regions", snapshotOrder: 14, sweep: .regionRows, verify: nil)
     /// Secret number -> sealed ``SecretReplication``.
-    static let replication = TableDescription("replication", place: 15, sweep: .sealed(.replication), verify: nil)
+    static let replication = TableDescription("replication", snapshotOrder: 15, sweep: .sealed(.replication), verify: nil)
     /// Region, secret number -> ``DeliveryRow``.
-    static let deliveries = TableDescription("deliveries", place: 16, sweep: nil, verify: nil)
+    static let deliveries = TableDescription("deliveries", snapshotOrder: 16, sweep: nil, verify: nil)
 }
 
 extension SweptTable {
-    /// First, as staged rows move from here to `identities`.
+    /// Swept first, because staged rows move from this table to `identities`.
     static let regions = SweptTable(rawValue: 0)
     static let replication = SweptTable(rawValue: 14)
 }
 
 extension SweepRule {
-    /// Staged identities hold the secrets of access keys, and a replaced secret takes the data keys of its values along.
+    /// Besides resealing each row, rewraps the access key secrets in staged identities and the data keys of replaced
+    /// secrets.
     fileprivate static let regionRows = SweepRule(
         .regions,
         rewrap: { row, transition, txn in
@@ -41,17 +44,17 @@ extension SweepRule {
                 guard row.key.starts(with: StateKeys.stagedRows.array) else { return plaintext }
                 let staged = try ByteReader.decode(plaintext.span.bytes) { reader throws(DecodingFailure) in try reader.identityRow() }
                 var renewed: [UInt8] = []
-                renewed.write(try step.renew(identity: staged.content, at: Array(row.key.dropFirst(StateKeys.stagedRows.count))))
+                renewed.write(try step.rewrap(identity: staged.content, at: Array(row.key.dropFirst(StateKeys.stagedRows.count))))
                 return renewed
             }
-            guard row.key.starts(with: ReplacedSecret.keys.array) else { return effort }
-            return effort + (try transition.renewDataKeys(of: try ReplacedSecret(decoding: plaintext.span.bytes).record, in: &txn))
+            guard row.key.starts(with: ReplacedSecret.keyPrefix.array) else { return effort }
+            return effort + (try transition.rewrapDataKeys(of: try ReplacedSecret(decoding: plaintext.span.bytes).record, in: &txn))
         })
 }
 
 /// The keys of the tables `regions` and `deliveries`.
 extension StateKeys {
-    /// Apart from tokens, which begin with another byte.
+    /// The prefix byte separates regions from tokens.
     static func region(_ name: String) -> ShortBytes {
         ShortBytes {
             $0.write(UInt8(1))
@@ -59,17 +62,17 @@ extension StateKeys {
         }
     }
 
-    /// What the keys of tokens begin with.
+    /// The key prefix of pairing tokens.
     static let regionTokens = ShortBytes { $0.write(UInt8(2)) }
 
-    /// Under a hash, as keys lie on the disk in clear.
+    /// Hashes the token, because LMDB keys are stored unencrypted.
     static func regionToken(_ token: Digest) -> ShortBytes {
         var key = regionTokens
         key.write(SHA256.hash(token.bytes.span.bytes))
         return key
     }
 
-    /// What the keys of a region's deliveries begin with.
+    /// The key prefix of a region's deliveries.
     static func deliveries(to region: String) -> ShortBytes { ShortBytes { $0.write(region) } }
 
     static func delivery(to region: String, secret number: UInt64) -> ShortBytes {

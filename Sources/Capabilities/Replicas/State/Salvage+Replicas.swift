@@ -4,10 +4,10 @@ internal import Secrets
 internal import State
 
 extension Salvage {
-    /// Keeps the replaced secrets as far as they can be read, and drops the rows about lost secrets.
+    /// Keeps whatever is readable of the replaced secrets, and drops the rows that refer to lost secrets.
     func salvageReplicas() throws {
         let tables = store.tables
-        reportRows(of: tables.regions, content: "paired regions, links between accounts and replaced secrets")
+        reportLostRows(of: tables.regions, content: "paired regions, links between accounts and replaced secrets")
         if !lost(tables.replication).isEmpty || !lost(tables.deliveries).isEmpty {
             report("replicas", "some secrets may have lost their replicas' settings or a pending change; compare them with the other regions")
         }
@@ -19,7 +19,8 @@ extension Salvage {
                 try seal(row, in: tables.regions, key: secret.key.array, &txn)
             }
         }
-        // A delivery may outlive its secret, to tell a region of the removal. So only those go that cannot be read.
+        // A delivery may outlive its secret, to report the removal to a region. So delete only the rows that cannot be
+        // decoded.
         try update(tables.deliveries) { key, txn in
             guard let row = try tables.deliveries.raw.get(key.span.bytes, in: txn)?.array, (try? DeliveryRow(decoding: row.span.bytes)) == nil
             else { return }

@@ -5,44 +5,47 @@ import Rotation
 package import Secrets
 package import State
 
-/// What one region tells another of a secret. It has the same shape on the whole way; only the values in it change:
-/// encrypted for the region that sends, open between two nodes, encrypted for the region that has received them (``ReplicaValue``).
+/// A message about one secret from one region to another. Only the value type changes along the way: encrypted for the
+/// sending region, plaintext between the two nodes, and encrypted for the receiving region (``ReplicaValue``).
 package struct SecretCopy<Value: Sendable>: Sendable {
     package enum Change: Sendable {
-        /// The replica is to be like this.
+        /// The replica must match this content.
         case stored(Content)
-        /// Values that go ahead, because all of them are too many at once. The labels follow with the rest.
+        /// Values that are sent in advance, because the secret is too large for one batch. Their labels follow in the
+        /// last part.
         case values([Version])
-        /// There is to be no replica any more.
+        /// The replica must be removed.
         case removed
-        /// The replica that was asked for at that position was promoted: its primary forgets it.
-        /// 0: a former primary does not follow the one that took over from it.
+        /// The replica that was requested at this log index was promoted, so its primary must forget it. A `request` of
+        /// 0 means that a former primary declines to follow its successor.
         case detached(request: UInt64)
-        /// The region is to have the secret again, whatever became of it there.
+        /// Asks the primary to send the secret again, whatever its state in the asking region.
         case wanted
-        /// The replica was last read on that day. For a region at ``FeatureLevel/v0_7`` or later.
+        /// The replica was last read on that day. Sent only to regions at ``FeatureLevel/v0_7`` or later.
         case read(UTCDay)
-        /// What decides who may read the replica, without the values, which cannot be delivered now. From ``FeatureLevel/v0_9`` on.
+        /// Only the attributes that control access to the replica, sent while its values cannot be delivered. Since
+        /// ``FeatureLevel/v0_9``.
         case protection(CopiedProtection)
     }
 
-    /// A secret as its primary has it, and on what terms.
+    /// The primary's content, and the terms on which it is replicated.
     package struct Content: Sendable {
+        /// See ``SecretReplication/Replica/request``.
         var request: UInt64
         var claim: SecretReplication.Claim
-        /// ``Rank/promotion`` of the primary.
+        /// The primary's ``PromotionRank/promotion``.
         var promotion: UInt32 = 0
-        /// Its other replicas.
-        var siblings: [ReplicaRequest.Place] = []
+        /// The primary's other replicas.
+        var siblings: [ReplicaRequest.Target] = []
         var kmsKeyID: String?
         var description: String?
         var type: String?
         var tags: [Tag]?
         var policy: String?
-        /// Those with labels, in the order in which they were written.
+        /// The labelled versions, in the order in which they were written.
         package var versions: [Version]
-        var rotation: CopiedRotation?
-        /// The ``SecretProtection/identity`` of the secret that the caller may overwrite. From ``FeatureLevel/v0_9`` on.
+        var rotation: ReplicatedRotation?
+        /// The ``SecretProtection/identity`` of the secret that the caller may overwrite. Since ``FeatureLevel/v0_9``.
         var replaces: Digest?
     }
 
@@ -51,9 +54,9 @@ package struct SecretCopy<Value: Sendable>: Sendable {
         package var kind: ValueKind
         package var createdAt: Timestamp
         var labels: [StagingLabel]
-        /// Nil if the other region has it already.
+        /// Nil if the other region already has the value.
         package var value: Value?
-        /// Goes only with the value, and only to a region at ``FeatureLevel/v0_9`` or later.
+        /// Sent only with the value, and only to a region at ``FeatureLevel/v0_9`` or later.
         var author: String?
     }
 
@@ -61,10 +64,11 @@ package struct SecretCopy<Value: Sendable>: Sendable {
     package var secret: SecretReference
     package var change: Change
 
-    /// Whether it tells of a read. That is no change: it counts as no lag, and is no act on record.
-    package var isAboutRead: Bool { if case .read = change { true } else { false } }
+    /// Whether the copy only reports a read. Reads are not changes: they do not count as lag, and are not audited as
+    /// system events.
+    package var isReadNotification: Bool { if case .read = change { true } else { false } }
 
-    /// From which on a region knows it.
+    /// The lowest feature level at which a region understands this copy.
     var level: FeatureLevel {
         switch change {
         case .stored(let content): content.replaces == nil ? .v0_5 : .v0_9
@@ -75,7 +79,7 @@ package struct SecretCopy<Value: Sendable>: Sendable {
     }
 }
 
-/// All of a primary that policies ask about.
+/// The attributes of a primary that policies evaluate.
 package struct CopiedProtection: Equatable, Sendable {
     var type: String?
     var tags: [Tag]?
@@ -91,12 +95,12 @@ extension SecretCopy.Change: Equatable where Value: Equatable {}
 extension SecretCopy.Content: Equatable where Value: Equatable {}
 extension SecretCopy.Version: Equatable where Value: Equatable {}
 
-/// A value as the region of a replica keeps it.
+/// A value as encrypted for the replica's region.
 package struct ReplicaValue: Equatable, Sendable {
     package var value: EncryptedValue
     /// See ``NewVersion/fingerprint``.
     package var fingerprint: Digest
-    /// Found by the node that has encrypted the value for the replica. The primary's region sends none.
+    /// Extracted by the node that encrypted the value for the replica. The primary's region does not send it.
     package var expiry: Expiry?
 
     package init(value: EncryptedValue, fingerprint: Digest, expiry: Expiry? = nil) {
@@ -107,7 +111,7 @@ package struct ReplicaValue: Equatable, Sendable {
 }
 
 extension SecretCopy {
-    /// The same, with other values, or without.
+    /// Returns a copy with each value transformed by `body`. Returning nil drops the value.
     package func mapValues<New>(keepingAuthors: Bool = true, _ body: (Version, Value) throws -> New?) rethrows -> SecretCopy<New> {
         func map(_ versions: [Version]) throws -> [SecretCopy<New>.Version] {
             try versions.map { version in
@@ -138,7 +142,8 @@ extension SecretCopy {
 
 // MARK: Coding
 
-/// `account | name | suffix | tag | members`: between nodes of two regions, and in the log of the one that receives.
+/// The tag in `account | name | suffix | tag | members`, the encoding used both between regions and in the receiver's
+/// log.
 private enum CopyTag: UInt8 {
     case stored = 1
     case values = 2
@@ -146,19 +151,19 @@ private enum CopyTag: UInt8 {
     case detached = 4
     case wanted = 5
     case read = 6
-    /// As `stored`, and then what it replaces.
-    case storedOver = 7
+    /// Like `stored`, followed by the identity of the secret to overwrite.
+    case storedOverwriting = 7
     case protection = 8
 }
 
 extension ByteWriter {
-    /// - Parameter writeValue: Writes a value, which may need its length before it.
+    /// - Parameter writeValue: Writes one value, including a length prefix if it needs one.
     package mutating func write<Value>(_ copy: SecretCopy<Value>, _ writeValue: (inout Self, Value) -> Void) {
         write(copy.account)
         write(copy.secret)
         switch copy.change {
         case .stored(let content):
-            write((content.replaces == nil ? CopyTag.stored : .storedOver).rawValue)
+            write((content.replaces == nil ? CopyTag.stored : .storedOverwriting).rawValue)
             write(content.request)
             write(content.claim.rawValue)
             write(content.promotion)
@@ -210,17 +215,17 @@ extension ByteReader {
         guard let tag = CopyTag(rawValue: try number()) else { throw .unknownValue }
         let change: SecretCopy<Value>.Change
         switch tag {
-        case .stored, .storedOver:
+        case .stored, .storedOverwriting:
             var content = SecretCopy<Value>.Content(
                 request: try number(), claim: try claim(), promotion: try number(), siblings: try siblings(),
-                kmsKeyID: try optionalText(max: Limits.kmsKeyIDBytesMax), description: try optionalText(max: Limits.descriptionBytesMax), versions: []
+                kmsKeyID: try optionalText(max: StateLimits.kmsKeyIDBytesMax), description: try optionalText(max: StateLimits.descriptionBytesMax), versions: []
             )
             let protection = try copiedProtection()
             (content.type, content.tags, content.policy) = (protection.type, protection.tags, protection.policy)
             content.versions = try copiedVersions(readValue)
-            if try flag() { content.rotation = try copiedRotation() }
-            if tag == .storedOver { content.replaces = try digest() }
-            // Nobody would find a version without a label.
+            if try flag() { content.rotation = try replicatedRotation() }
+            if tag == .storedOverwriting { content.replaces = try digest() }
+            // A version without a label would be unreachable.
             guard content.versions.allSatisfy({ !$0.labels.isEmpty }) else { throw .unknownValue }
             change = .stored(content)
         case .values: change = .values(try copiedVersions(readValue))
@@ -235,24 +240,25 @@ extension ByteReader {
 
     mutating func copiedProtection() throws(DecodingFailure) -> CopiedProtection {
         CopiedProtection(
-            type: try optionalText(max: Limits.typeBytesMax),
+            type: try optionalText(max: StateLimits.typeBytesMax),
             tags: try optional { reader throws(DecodingFailure) in
-                try reader.list(max: Limits.tagsPerSecretMax) { reader throws(DecodingFailure) in try reader.tag() }
+                try reader.list(max: StateLimits.tagsPerSecretMax) { reader throws(DecodingFailure) in try reader.tag() }
             },
-            policy: try optionalText(max: Limits.policyBytesMax))
+            policy: try optionalText(max: StateLimits.policyBytesMax))
     }
 
     private mutating func copiedVersions<Value>(
         _ readValue: (inout ByteReader) throws(DecodingFailure) -> Value
     ) throws(DecodingFailure) -> [SecretCopy<Value>.Version] {
-        let versions = try list(max: Limits.labelsPerSecretInAllMax) { reader throws(DecodingFailure) in
+        let versions = try list(max: StateLimits.totalLabelsPerSecretMax) { reader throws(DecodingFailure) in
             let id = try reader.versionID()
             guard case (let kind, nil, let author) = try reader.kindExpiryAndAuthor() else { throw .unknownValue }
             return SecretCopy<Value>.Version(
-                id: id, kind: kind, createdAt: try reader.timestamp(), labels: try reader.labels(max: Limits.labelsPerSecretInAllMax),
+                id: id, kind: kind, createdAt: try reader.timestamp(), labels: try reader.labels(max: StateLimits.totalLabelsPerSecretMax),
                 value: try reader.optional(readValue), author: author)
         }
-        // They come from another cluster: a record with one of them twice could not be read again.
+        // This input comes from another cluster. A record with a duplicate version ID or label could not be decoded
+        // again.
         let labels = versions.flatMap(\.labels)
         guard Set(versions.map(\.id)).count == versions.count, Set(labels).count == labels.count else { throw .unknownValue }
         return versions

@@ -2,48 +2,53 @@ import ByteCodec
 import Secrets
 package import State
 
-/// Where else a secret is: a row beside that of the secret, which only those have that are replicated, or once were.
+/// A secret's cross-region replication state. Stored in a separate row, which exists only for secrets that are or were
+/// replicated.
 package enum SecretReplication: Equatable, Sendable {
-    /// The primary, with its replicas in the order in which they were asked for.
+    /// The primary, with its replicas in the order in which they were requested.
     ///
-    /// - `former`: What it was a replica of before it was promoted; with the number of that promotion, if it took over.
+    /// - `former`: The secret's primary before it was promoted. After a takeover, it includes the promotion number.
     case primary([Replica], former: Origin?)
-    /// Read-only: it follows its primary.
+    /// A read-only replica that follows its primary.
     case replica(Origin)
-    /// A former primary, whose replica there has taken over while this region was lost. Read-only as it was, until its operator decides.
+    /// A former primary whose replica took over while this region was lost. It stays unchanged and read-only until the
+    /// operator decides.
     ///
-    /// - `promotion`: The number of that promotion, or a lower one until it is told.
+    /// - `promotion`: The number of that promotion, or a lower one until the successor reports it.
     case superseded(by: Replica, promotion: UInt32)
 
-    /// One region that a secret is replicated to, as its primary knows it.
+    /// The primary's record of one replica.
     package struct Replica: Equatable, Sendable {
         package var region: String
-        /// Its key there, as the caller wrote it; nil for the default key.
+        /// The replica's KMS key, as the caller specified it; nil for the default key.
         package var kmsKeyID: String?
-        /// Over once it is there.
+        /// Reset to `none` after the first successful delivery.
         var claim: Claim
-        /// The position in the log at which it was asked for: tells this replica from an earlier one in the same region.
+        /// The log index at which the replica was requested. Distinguishes it from an earlier replica in the same
+        /// region.
         var request: UInt64
-        /// Up to which ``SecretVersion/valueNumber`` values were delivered; nil before anything was. More were, if it is in sync: see
-        /// ``DeliveryRow/Kind/behind(valuesThrough:)``.
+        /// The highest ``SecretVersion/valueNumber`` delivered; nil before the first delivery. Only a lower bound while
+        /// the replica is in sync: see ``DeliveryRow/Kind/behind(valuesThrough:)``.
         var valuesThrough: UInt64?
         package var status: Status
-        /// The last day on which it was read, as its region has told. Only a primary keeps it.
+        /// The last day on which the replica was read, as reported by its region. Only a primary stores it.
         package var lastAccessedDay: UTCDay?
-        /// Since when a change waits to be delivered. Known to queries alone.
-        package var waitsSince: Timestamp?
-        /// Who has forced it, until it is there or refused. The claim is ``Claim/replace`` only for a secret that this caller may overwrite.
+        /// When the oldest pending change was made. Not stored; only queries fill it in.
+        package var pendingSince: Timestamp?
+        /// The caller that forced the replica, until it is delivered or refused. The claim becomes ``Claim/replace``
+        /// only for a secret that this caller may overwrite.
         var requester: [UInt8]?
     }
 
-    /// What becomes of a secret that has the replica's name in its region. The numbers are part of formats, and never used again.
+    /// What happens to an existing secret that has the replica's name in the target region. Raw values are stored and
+    /// sent, and are never reused.
     enum Claim: UInt8, Equatable, Sendable {
-        /// It stays, and there is no replica.
+        /// The existing secret stays, and no replica is created.
         case none = 0
-        /// The replica takes its place.
+        /// The replica overwrites the existing secret.
         case replace = 1
-        /// It was the primary, which this one has taken over from, or another replica of that.
-        case succeed = 2
+        /// The sender has taken over, and the existing secret is the former primary or another of its replicas.
+        case takeOver = 2
     }
 
     package enum Status: Equatable, Sendable {
@@ -55,20 +60,20 @@ package enum SecretReplication: Equatable, Sendable {
     /// The primary of a replica.
     package struct Origin: Equatable, Sendable {
         package var region: String
-        /// ``Replica/request`` there.
+        /// The primary's ``Replica/request`` for this replica.
         var request: UInt64
-        /// See ``Rank``.
+        /// See ``PromotionRank``.
         var promotion: UInt32 = 0
-        /// Its other replicas: they follow the one that takes over.
-        var siblings: [ReplicaRequest.Place] = []
-        /// Versions up to this ``SecretVersion/valueNumber`` are from before a promotion or a restore, so the primary may not have them. They
-        /// stay when they have no label. From ``FeatureLevel/v0_9`` on.
+        /// The primary's other replicas. They follow whichever replica takes over.
+        var siblings: [ReplicaRequest.Target] = []
+        /// Versions up to this ``SecretVersion/valueNumber`` predate a promotion or a restore, so the primary may not
+        /// have them. They are kept even without a label. Since ``FeatureLevel/v0_9``.
         var historyThrough: UInt64?
 
-        var rank: Rank { Rank(promotion: promotion, region: region) }
+        var rank: PromotionRank { PromotionRank(promotion: promotion, region: region) }
     }
 
-    /// ``Rank/promotion`` of the primary, wherever that is.
+    /// The ``PromotionRank/promotion`` of the primary, in whichever region it is.
     var promotion: UInt32 {
         switch self {
         case .primary(_, let former): former?.promotion ?? 0
@@ -77,7 +82,7 @@ package enum SecretReplication: Equatable, Sendable {
         }
     }
 
-    /// Where the primary is; nil for the primary itself. Whatever has one elsewhere is read-only.
+    /// The primary's region; nil for the primary itself. A secret whose primary is in another region is read-only.
     package var primaryRegion: String? {
         switch self {
         case .primary: nil
@@ -97,33 +102,34 @@ package enum SecretReplication: Equatable, Sendable {
         return replica
     }
 
-    /// The regions that have a replica; none for a replica.
+    /// The primary's replicas; empty if this secret is not the primary.
     package var replicas: [Replica] {
         guard case .primary(let replicas, _) = self else { return [] }
         return replicas
     }
 }
 
-/// What became of one delivery. The numbers are part of formats, and never used again.
+/// The result of one delivery. Raw values are stored and sent, and are never reused. Case names appear in audit
+/// records.
 package enum DeliveryResult: UInt8, Error {
-    /// The region has it.
+    /// The region applied the delivery.
     case done = 1
-    /// A secret of the region's own has the name.
+    /// One of the region's own secrets has the name.
     case nameTaken = 2
     /// The region does not have the KMS key.
     case keyNotFound = 3
     /// The region does not have the account.
     case noAccount = 4
-    /// A value is missing that was delivered before, or is another one: everything is to be delivered again.
+    /// A previously delivered value is missing or differs, so everything must be delivered again.
     case incomplete = 5
-    /// The replica was promoted, and is a secret of its own. To one that asks for its primary: that has no such replica.
+    /// The replica was promoted to a standalone secret. In response to `wanted`: the primary has no such replica.
     case detached = 6
-    /// The region had the primary, and its operator has not said yet that it is to follow.
+    /// The region had the primary, and its operator has not run `rejoin` yet.
     case superseded = 7
     /// The region has taken over: its secret is the primary now.
     case takenOver = 8
 
-    // From ``FeatureLevel/v0_6`` on.
+    // Since ``FeatureLevel/v0_6``.
     case keyDisabled = 9
     case keyPendingDeletion = 10
     /// A value of the primary cannot be decrypted.
@@ -131,23 +137,24 @@ package enum DeliveryResult: UInt8, Error {
     /// The role that copies to another account may not use one of the two keys.
     case keyDenied = 12
 
-    // From ``FeatureLevel/v0_9`` on. The primary's region says these itself.
-    /// A secret has the name, and whoever forced the replica may not overwrite it.
+    // Since ``FeatureLevel/v0_9``. The primary's region produces these two results itself.
+    /// A secret has the name, and the caller that forced the replica may not overwrite it.
     case overwriteDenied = 13
-    /// A secret has the name, and the region's release does not tell who may overwrite it.
+    /// A secret has the name, and the region's release cannot report who may overwrite it.
     case overwriteUndecided = 14
 
-    /// A disk of the region is low, so it stores no value. From ``FeatureLevel/v0_9`` on.
+    /// The region is low on disk space, and stores no values. Since ``FeatureLevel/v0_9``.
     case diskLow = 15
 
-    var refusesOverwrite: Bool { self == .overwriteDenied || self == .overwriteUndecided }
+    var isOverwriteRefusal: Bool { self == .overwriteDenied || self == .overwriteUndecided }
 }
 
 extension SecretReplication {
     func encode(to writer: inout some ByteWriter) {
         switch self {
         case .primary(let replicas, let former):
-            // Releases before ``FeatureLevel/v0_7`` know no days.
+            // Releases before ``FeatureLevel/v0_7`` cannot decode last-accessed days, so use their format if there are
+            // none.
             let hasDays = replicas.contains { $0.lastAccessedDay != nil }
             writer.write(UInt8(hasDays ? 3 : 1))
             writer.write(list: replicas) { writer, replica in
@@ -167,7 +174,7 @@ extension SecretReplication {
     }
 }
 
-/// The row of a secret that is replicated: `format | account | name | suffix | replication`.
+/// The stored row of a replicated secret: `format | account | name | suffix | replication`.
 struct ReplicationRow: Equatable {
     private static let format: UInt8 = 1
 
@@ -190,12 +197,13 @@ struct ReplicationRow: Equatable {
         self.replication = replication
     }
 
-    /// Without the name, which takes as long to check as the row does to open. Every write of a replicated secret comes here.
+    /// Decodes only the replication state. Skips the name, since validating it takes as long as decrypting the row, and
+    /// this runs on every write of a replicated secret.
     static func replication(decoding bytes: RawSpan) throws(DecodingFailure) -> SecretReplication {
         try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(format)
             _ = try reader.account()
-            try reader.skipField(max: Limits.nameBytesMax)
+            try reader.skipField(max: StateLimits.nameBytesMax)
             try reader.skipField(max: ARNSuffix.characterCount)
             return try reader.replication()
         }
@@ -210,7 +218,7 @@ struct ReplicationRow: Equatable {
     }
 }
 
-/// Set in the byte of a replica's claim if its requester follows.
+/// Set in a replica's claim byte if a requester field follows.
 private let requesterBit: UInt8 = 0x80
 
 extension ByteWriter {
@@ -243,7 +251,7 @@ extension ByteReader {
         switch try number(UInt8.self) {
         case 0: return .replica(try origin())
         case let tag where tag == 1 || tag == 3:
-            let replicas = try list(max: Limits.replicasPerSecretMax) { reader throws(DecodingFailure) in
+            let replicas = try list(max: StateLimits.replicasPerSecretMax) { reader throws(DecodingFailure) in
                 var replica = try reader.replica()
                 if tag == 3, try reader.flag() { replica.lastAccessedDay = try reader.day() }
                 return replica
@@ -259,7 +267,7 @@ extension ByteReader {
     }
 
     private mutating func replica() throws(DecodingFailure) -> SecretReplication.Replica {
-        let (region, kmsKeyID, byte) = (try regionName(), try optionalText(max: Limits.kmsKeyIDBytesMax), try number(UInt8.self))
+        let (region, kmsKeyID, byte) = (try regionName(), try optionalText(max: StateLimits.kmsKeyIDBytesMax), try number(UInt8.self))
         guard let claim = SecretReplication.Claim(rawValue: byte & ~requesterBit) else { throw .unknownValue }
         let requester: [UInt8]? = byte & requesterBit == 0 ? nil : try field()
         return SecretReplication.Replica(
@@ -273,9 +281,9 @@ extension ByteReader {
     }
 
     private mutating func replicaStatus() throws(DecodingFailure) -> SecretReplication.Status {
-        var ahead = self
-        guard try ahead.number(UInt8.self) != 0 else {
-            self = ahead
+        var lookahead = self
+        guard try lookahead.number(UInt8.self) != 0 else {
+            self = lookahead
             return .inProgress
         }
         let result = try deliveryResult()

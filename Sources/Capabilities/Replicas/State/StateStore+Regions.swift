@@ -6,42 +6,44 @@ import Rotation
 import Secrets
 package import State
 
-/// Queries: as those of secrets, on one snapshot of the last commit, on any thread.
+/// Region queries. Like queries of secrets, each reads one snapshot of the last commit, and can run on any thread.
 extension StateStore {
-    /// Every region that this cluster is paired with, by name.
+    /// All paired regions, ordered by name.
     package func regions() throws -> [RegionRecord] { try environment.read { txn in try regions(in: txn) } }
 
     package func region(_ name: String) throws -> RegionRecord? { try environment.read { txn in try region(name, in: txn) } }
 
-    /// What proves each of the tokens for pairing that are remembered, used ones included.
+    /// The keys of all stored pairing tokens, including used ones.
     package func regionTokenKeys() throws -> [Digest] { try environment.read { txn in try regionTokens(in: txn).map(\.record.key) } }
 
-    /// How many secrets have changes that a region has not heard of, and since when the first waits.
+    /// The number of secrets with changes pending for a region, and the time of the oldest change.
     package func backlog(of region: String) throws -> (count: Int, since: Timestamp?) {
         try withIndex(DeliveryGroup.self) { index, _ in
-            let entries = index.entries[.waiting(for: region)] ?? []
+            let entries = index.entries[.pending(for: region)] ?? []
             return (entries.count, entries.first?.time)
         }
     }
 
-    /// What a region is to hear of next: as much as goes into one entry of its log.
+    /// Returns the next batch for a region: as many pending changes as fit into one entry of its log.
     ///
-    /// - Parameter number: That of the last delivery of the batch before, so that a secret which always changes keeps nobody waiting; 0 to begin.
-    /// - Returns: Empty if nothing is left behind `number`, or the region is paused.
-    package func pendingDeliveries(to region: String, after number: UInt64, but postponed: Postponed = Postponed()) throws -> [PendingDelivery] {
+    /// - Parameter number: The secret number of the previous batch's last delivery; 0 to start. This cursor keeps a
+    ///   constantly changing secret from starving the others.
+    /// - Returns: An empty array if nothing is pending after `number`, or if the region is paused.
+    package func pendingDeliveries(to region: String, after number: UInt64, skipping backoff: DeliveryBackoff = DeliveryBackoff()) throws -> [PendingDelivery] {
         try environment.read { txn in
-            // Looked up together with the changes, so that none is sent that came after the pause.
+            // Read the pause flag in the same transaction as the changes, so that no change made after a pause is sent.
             guard try self.region(region, in: txn)?.isPaused != true else { return [] }
             var (deliveries, byteCount): ([PendingDelivery], Int) = ([], 0)
-            var opened: [UInt8] = []
+            var buffer: [UInt8] = []
             try forEachDelivery(to: region, after: number, in: txn) { number, row in
-                if postponed.has(number, at: row.position) { return .continue }
+                if backoff.isBackingOff(number, at: row.position) { return .continue }
                 if !deliveries.isEmpty { deliveries[deliveries.count - 1].isLast = false }
-                guard deliveries.count < Limits.deliveriesPerBatchMax, byteCount < Limits.deliveryBytesMax else { return .stop }
-                guard let delivery = try delivery(of: row, number, to: region, in: txn, opening: &opened) else { return .continue }
-                // Values that go ahead may be followed by the tags and the policy, and those of a batch must fit into one too.
+                guard deliveries.count < StateLimits.deliveriesPerBatchMax, byteCount < StateLimits.deliveryBytesMax else { return .stop }
+                guard let delivery = try delivery(of: row, number, to: region, in: txn, opening: &buffer) else { return .continue }
+                // A partial delivery may be followed by its tags and policy alone. Count those too, so that they also
+                // fit into one batch.
                 let size = delivery.copy.byteCount + (delivery.isWhole ? 0 : delivery.protection?.byteCount ?? 0)
-                guard deliveries.isEmpty || byteCount + size <= Limits.deliveryBytesMax else { return .stop }
+                guard deliveries.isEmpty || byteCount + size <= StateLimits.deliveryBytesMax else { return .stop }
                 deliveries.append(delivery)
                 byteCount += size
                 return .continue
@@ -50,7 +52,7 @@ extension StateStore {
         }
     }
 
-    /// What there is to take over from a region.
+    /// Lists what this region would take over from `region`.
     package func promotionPlan(from region: String) throws -> PromotionPlan {
         try environment.read { txn in
             let (paired, home) = (try regions(in: txn), try accountsHome(in: txn))
@@ -64,7 +66,7 @@ extension StateStore {
                 others.formUnion(origin.siblings.map(\.region))
             }
             others.remove(scope.region)
-            plan.number = Rank(promotion: highest, region: region).next
+            plan.number = PromotionRank(promotion: highest, region: region).nextPromotion
             plan.followers = others.intersection(paired.map(\.region.name)).sorted()
             plan.unpaired = others.subtracting(plan.followers).sorted()
             return plan
@@ -82,8 +84,8 @@ extension StateStore {
     // MARK: Within a transaction
 
     func region(_ name: String, in txn: borrowing some Transaction & ~Copyable) throws -> RegionRecord? {
-        // A name comes from a request, and no longer one has a row.
-        guard name.utf8.count <= Limits.regionBytesMax else { return nil }
+        // The name comes from a request. No row has a name that exceeds the limit.
+        guard name.utf8.count <= StateLimits.regionBytesMax else { return nil }
         guard let plaintext = try open(tables.regions, key: StateKeys.region(name).span.bytes, in: txn) else { return nil }
         return try decode(tables.regions) { try RegionRecord(decoding: plaintext.span.bytes) }
     }
@@ -111,13 +113,13 @@ extension StateStore {
         return rows
     }
 
-    /// Where else a secret is; nil for one that never was anywhere else.
+    /// Returns a secret's replication state, or nil if it was never replicated.
     func replication(of number: UInt64, in txn: borrowing some Transaction & ~Copyable) throws -> SecretReplication? {
         var opened: [UInt8] = []
         return try replication(of: number, in: txn, opening: &opened)
     }
 
-    /// The same. What is opened takes the place of what `opened` has.
+    /// Like ``replication(of:in:)``, but decrypts into the reusable buffer `opened`, replacing its contents.
     func replication(of number: UInt64, in txn: borrowing some Transaction & ~Copyable, opening opened: inout [UInt8]) throws -> SecretReplication? {
         let key = StateKeys.number(number)
         guard let sealed = try tables.replication.raw.get(key.span.bytes, in: txn) else { return nil }
@@ -126,11 +128,11 @@ extension StateStore {
         return try decode(tables.replication) { try ReplicationRow.replication(decoding: plaintext.span.bytes) }
     }
 
-    /// The same, with what waits to be delivered.
-    func shownReplication(of number: UInt64, in txn: borrowing ReadTransaction) throws -> SecretReplication? {
+    /// Like ``replication(of:in:)``, but also fills in each replica's `pendingSince`.
+    func replicationWithPendingTimes(of number: UInt64, in txn: borrowing ReadTransaction) throws -> SecretReplication? {
         guard let replication = try replication(of: number, in: txn) else { return nil }
         guard case .primary(var replicas, let former) = replication else { return replication }
-        for index in replicas.indices { replicas[index].waitsSince = try deliveryRow(to: replicas[index].region, number, in: txn)?.since }
+        for index in replicas.indices { replicas[index].pendingSince = try deliveryRow(to: replicas[index].region, number, in: txn)?.since }
         return .primary(replicas, former: former)
     }
 
@@ -153,23 +155,23 @@ extension StateStore {
     }
 }
 
-// MARK: What is delivered
+// MARK: Building deliveries
 
 extension StateStore {
     private func delivery(
         of row: DeliveryRow, _ number: UInt64, to region: String, in txn: borrowing ReadTransaction, opening opened: inout [UInt8]
     ) throws -> PendingDelivery? {
-        func whole(_ change: SecretCopy<EncryptedValue>.Change, request: UInt64 = 0) -> PendingDelivery {
+        func makeDelivery(_ change: SecretCopy<EncryptedValue>.Change, request: UInt64 = 0) -> PendingDelivery {
             PendingDelivery(
                 number: number,
                 copy: SecretCopy(account: row.key.account, secret: SecretReference(name: row.key.name, suffix: row.suffix), change: change),
                 position: row.position, request: request)
         }
         switch row.kind {
-        case .removed: return whole(.removed)
-        case .detached(let request): return whole(.detached(request: request))
-        case .wanted: return whole(.wanted)
-        case .read(let day): return whole(.read(day))
+        case .removed: return makeDelivery(.removed)
+        case .detached(let request): return makeDelivery(.detached(request: request))
+        case .wanted: return makeDelivery(.wanted)
+        case .read(let day): return makeDelivery(.read(day))
         case .changed, .behind:
             guard let record = try record(row.key, in: txn, opening: &opened), record.number == number,
                 let replication = try replication(of: number, in: txn, opening: &opened),
@@ -180,17 +182,17 @@ extension StateStore {
             (content.request, content.claim, content.promotion) = (replica.request, replica.claim, replication.promotion)
             content.kmsKeyID = replica.kmsKeyID
             for other in replication.replicas where other.region != region {
-                content.siblings.append(ReplicaRequest.Place(region: other.region, kmsKeyID: other.kmsKeyID))
+                content.siblings.append(ReplicaRequest.Target(region: other.region, kmsKeyID: other.kmsKeyID))
             }
-            var delivery = whole(.stored(content), request: replica.request)
+            var delivery = makeDelivery(.stored(content), request: replica.request)
             delivery.valuesThrough = max(replica.valuesThrough ?? 0, record.versions.last?.valueNumber ?? 0)
             (delivery.requester, delivery.protection) = (replica.requester, content.protection)
-            guard delivery.copy.byteCount > Limits.deliveryBytesMax else { return delivery }
-            return part(of: delivery, content, record, replica)
+            guard delivery.copy.byteCount > StateLimits.deliveryBytesMax else { return delivery }
+            return partialDelivery(of: delivery, content, record, replica)
         }
     }
 
-    /// The secret as it is here, on no terms yet.
+    /// Builds a copy of the local secret, without the per-replica terms such as the request index and claim.
     func content(
         of record: SecretRecord, in txn: borrowing ReadTransaction, withValue isWanted: (SecretVersion) -> Bool
     ) throws -> SecretCopy<EncryptedValue>.Content {
@@ -202,13 +204,16 @@ extension StateStore {
         }
         return SecretCopy<EncryptedValue>.Content(
             request: 0, claim: .none, kmsKeyID: record.kmsKeyID, description: record.description, type: record.type, tags: record.tags,
-            policy: policy.map { String(decoding: $0, as: UTF8.self) }, versions: versions, rotation: try rotation(of: record.number, in: txn)?.copied
+            policy: policy.map { String(decoding: $0, as: UTF8.self) }, versions: versions, rotation: try rotation(of: record.number, in: txn)?.replicated
         )
     }
 
-    /// A secret that is too much for one batch goes in parts. Of a new replica the first part has the secret with its current value, so that it is of
-    /// use if nothing more comes; of one that is there values go ahead without labels, and the last part moves these all at once.
-    private func part(
+    /// Returns the next part of a secret that is too large for one batch.
+    ///
+    /// For a new replica, the first part carries the secret with its current value, so that it is usable even if
+    /// nothing else arrives. For an existing replica, values are sent first without labels, and the last part moves all
+    /// labels at once.
+    private func partialDelivery(
         of whole: PendingDelivery, _ content: SecretCopy<EncryptedValue>.Content, _ record: SecretRecord, _ replica: SecretReplication.Replica
     ) -> PendingDelivery {
         var (delivery, first) = (whole, content)
@@ -216,13 +221,13 @@ extension StateStore {
         if replica.valuesThrough == nil {
             first.versions = []
             let byteCount = SecretCopy.Change.stored(first).byteCount
-            first.versions = content.versions.filter { $0.labels.contains(.current) && byteCount + $0.byteCount <= Limits.deliveryBytesMax }
+            first.versions = content.versions.filter { $0.labels.contains(.current) && byteCount + $0.byteCount <= StateLimits.deliveryBytesMax }
             delivery.valuesThrough = 0
             delivery.copy.change = .stored(first)
             return delivery
         }
-        let versions = content.firstValues
-        // Facts alone may be that long.
+        let versions = content.firstBatchOfValues
+        // The metadata alone may exceed the batch size, and cannot be split.
         guard let last = versions.last else { return whole }
         delivery.valuesThrough = record.version(last.id)?.valueNumber
         delivery.copy.change = .values(versions)
@@ -239,19 +244,20 @@ extension StateStore {
 }
 
 extension SecretCopy<EncryptedValue>.Content {
-    /// As many of the versions with values as go into one batch.
-    var firstValues: [SecretCopy<EncryptedValue>.Version] {
+    /// The leading versions with values that fit into one batch; at least one if there are any.
+    var firstBatchOfValues: [SecretCopy<EncryptedValue>.Version] {
         var (versions, byteCount): ([SecretCopy<EncryptedValue>.Version], Int) = ([], 0)
         for version in self.versions where version.value != nil {
             byteCount += version.byteCount
-            guard byteCount <= Limits.deliveryBytesMax || versions.isEmpty else { break }
+            guard byteCount <= StateLimits.deliveryBytesMax || versions.isEmpty else { break }
             versions.append(version)
         }
         return versions
     }
 }
 
-/// How long a delivery is, in bytes: about the same in this cluster's state, on the way, and in the other one's log.
+/// Estimates the size of a delivery in bytes. The size is about the same in this cluster's state, on the wire, and in
+/// the receiver's log.
 extension SecretCopy<EncryptedValue> {
     fileprivate var byteCount: Int { 64 + secret.name.rawValue.utf8.count + change.byteCount }
 }

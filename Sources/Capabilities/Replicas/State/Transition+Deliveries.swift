@@ -7,23 +7,24 @@ import Rotation
 import Secrets
 import State
 
-/// What other regions deliver here. A region writes replicas of its own secrets, and nothing else.
+/// Applies deliveries from other regions. A region can write nothing but replicas of its own secrets.
 ///
-/// What becomes of a whole secret that region R sends, by what has its name here and by the ``SecretReplication/Claim`` that R makes:
+/// The result for a complete secret sent by region R depends on the local secret with that name, and on R's
+/// ``SecretReplication/Claim``:
 ///
-///     the secret here is                     claim `none`       claim `replace`      claim `succeed`
+///     the secret here is                     claim `none`       claim `replace`      claim `takeOver`
 ///     -------------------------------------  -----------------  -------------------  ------------------------------------
 ///     not there                              stored             stored               stored
 ///     a replica of R                         stored             stored               stored
 ///     the same, a replica of a third region  `nameTaken`        stored if R took over from that region, else `nameTaken`
 ///     the same, superseded by R              `superseded`       stored               `superseded`
 ///     the same, promoted from R's request    `detached`, or `takenOver` if this region took over
-///     the same, primary of a replica in R    R's replica is forgotten; see below     the higher ``Rank`` stays primary
+///     the same, primary of a replica in R    R's replica is forgotten; see below     the higher ``PromotionRank`` stays primary
 ///     another secret, of this region alone   `nameTaken`        replaced             `nameTaken`
 ///     another secret, with or as a replica   `nameTaken`        `nameTaken`          `nameTaken`
 ///
-/// "The same" has the same ARN suffix. Once this region has taken over from R, ranks decide whatever R claims. Each "stored" and "replaced"
-/// still needs the account, a usable key and all values.
+/// "The same" means a secret with the same ARN suffix. Once this region has taken over from R, ranks decide regardless
+/// of R's claim. Every "stored" and "replaced" also requires the account, a usable key and all values.
 extension Transition {
     mutating func receive(
         _ copies: [SecretCopy<ReplicaValue>], from name: String, session: UInt64, in txn: inout WriteTransaction
@@ -41,38 +42,39 @@ extension Transition {
             guard try tables.accounts.raw.contains(StateKeys.account(copy.account).span.bytes, in: txn) else { return .noAccount }
             guard mutation.level >= .v0_6 || DefaultKey.isNamed(by: content.kmsKeyID) else { return .keyNotFound }
             if let allowed = content.replaces, let found, replication?.isReplica(of: region) != true {
-                // The caller's right was decided by another secret, or by other tags or another policy. The primary's region decides again.
+                // The overwrite was authorized against another secret, other tags or another policy. The primary's
+                // region must authorize it again.
                 guard try store.protection(of: found, in: txn).identity == allowed else { return .incomplete }
             }
-            if let found, found.suffix == copy.secret.suffix, let result = try meet(content, of: region, found, &replication, in: &txn) {
+            if let found, found.suffix == copy.secret.suffix, let result = try resolvePrimaryConflict(content, of: region, found, &replication, in: &txn) {
                 return result
             }
-            return try store(content, as: copy.secret.suffix, of: key, from: region, found, replication, in: &txn)
+            return try storeReplica(content, as: copy.secret.suffix, of: key, from: region, found, replication, in: &txn)
         case .values(let versions):
             guard let found, found.suffix == copy.secret.suffix, replication?.isReplica(of: region) == true else { return .incomplete }
-            return try add(versions, to: found, in: &txn)
+            return try addReplicaValues(versions, to: found, in: &txn)
         case .removed:
             guard let found, found.suffix == copy.secret.suffix else { break }
             if replication?.isReplica(of: region) == true {
-                // No other region has its history.
-                if replication?.historyThrough != nil { try retain(found, replacedBy: region, in: &txn) } else { try remove(found, in: &txn) }
+                // Retain a replica that has history, since no other region has those versions.
+                if replication?.historyThrough != nil { try retainReplacedSecret(found, replacedBy: region, in: &txn) } else { try remove(found, in: &txn) }
             }
-            if replication?.successor?.region == region { try move(found, to: .primary([], former: nil), in: &txn) }
+            if replication?.successor?.region == region { try movePrimary(found, to: .primary([], former: nil), in: &txn) }
         case .detached(let request):
             guard let found, found.suffix == copy.secret.suffix,
                 replication?.replicas.contains(where: {
-                    $0.region == region && ($0.request == request || (request == 0 && $0.claim == .succeed))
+                    $0.region == region && ($0.request == request || (request == 0 && $0.claim == .takeOver))
                 }) == true
             else { break }
             try forgetReplica(of: found, in: region, &replication, in: &txn)
-            // If the promoted secret was deleted, a later delivery may have made the replica again.
-            try tell(region, .removed, of: found.number, key, found.suffix, in: &txn)
+            // If the promoted secret was deleted, a later delivery may have recreated the replica.
+            try enqueueDelivery(region, .removed, of: found.number, key, found.suffix, in: &txn)
         case .wanted:
-            guard let found, found.suffix == copy.secret.suffix, replication != nil else { return noSuchReplica }
-            return try sendAgain(found, replication, to: region, in: &txn)
+            guard let found, found.suffix == copy.secret.suffix, replication != nil else { return missingReplicaResult }
+            return try requeueReplica(found, replication, to: region, in: &txn)
         case .read(let day):
             guard let found, found.suffix == copy.secret.suffix, let replication else { break }
-            try noteRead(of: found, replication, in: region, on: day, in: &txn)
+            try recordReplicaRead(of: found, replication, in: region, on: day, in: &txn)
         case .protection(let protection):
             guard let found, found.suffix == copy.secret.suffix, replication?.isReplica(of: region) == true else { break }
             try setProtection(protection, of: found, in: &txn)
@@ -80,50 +82,52 @@ extension Transition {
         return .done
     }
 
-    private var noSuchReplica: DeliveryResult { mutation.level >= .v0_6 ? .detached : .done }
+    private var missingReplicaResult: DeliveryResult { mutation.level >= .v0_6 ? .detached : .done }
 
-    private mutating func sendAgain(
+    private mutating func requeueReplica(
         _ record: SecretRecord, _ replication: SecretReplication?, to region: String, in txn: inout WriteTransaction
     ) throws -> DeliveryResult {
         guard case .primary(var replicas, let former)? = replication else { return .done }
-        guard let place = replicas.firstIndex(where: { $0.region == region }) else { return noSuchReplica }
-        // A region that was restored has another history, and for that all of its replicas are compared anyway.
-        if mutation.level >= .v0_6, replicas[place].status == .inSync, try store.deliveryRow(to: region, record.number, in: txn) == nil {
+        guard let replicaIndex = replicas.firstIndex(where: { $0.region == region }) else { return missingReplicaResult }
+        // No need to resend: a restored region has a new history ID, which already triggers a comparison of all its
+        // replicas.
+        if mutation.level >= .v0_6, replicas[replicaIndex].status == .inSync, try store.deliveryRow(to: region, record.number, in: txn) == nil {
             return .done
         }
-        replicas[place] = try upToDate(replicas[place], of: record.number, in: txn)
-        replicas[place].status = .inProgress
+        replicas[replicaIndex] = try withDeliveredValues(replicas[replicaIndex], of: record.number, in: txn)
+        replicas[replicaIndex].status = .inProgress
         try save(.primary(replicas, former: former), of: record.number, record.key, record.suffix, in: &txn)
-        try tell(region, .changed, of: record.number, record.key, record.suffix, in: &txn)
+        try enqueueDelivery(region, .changed, of: record.number, record.key, record.suffix, in: &txn)
         return .done
     }
 
-    /// The region sends a secret as its primary, and here it is no replica of that: one of the two has been promoted, or both.
+    /// Resolves the conflict when `region` sends a secret as its primary, but the local secret is not a replica: one or
+    /// both sides have been promoted.
     ///
-    /// - Returns: Nil if the secret may be stored, as far as that goes.
-    private mutating func meet(
+    /// - Returns: The result of the delivery, or nil if the conflict does not prevent storing the secret.
+    private mutating func resolvePrimaryConflict(
         _ content: SecretCopy<ReplicaValue>.Content, of region: String, _ found: SecretRecord, _ replication: inout SecretReplication?,
         in txn: inout WriteTransaction
     ) throws -> DeliveryResult? {
-        let theirs = Rank(promotion: content.promotion, region: region)
+        let remoteRank = PromotionRank(promotion: content.promotion, region: region)
         if case .superseded(var successor, let promotion)? = replication {
-            if content.claim == .succeed, theirs > Rank(promotion: promotion, region: successor.region) {
-                // What the first one was sent says nothing of this one.
+            if content.claim == .takeOver, remoteRank > PromotionRank(promotion: promotion, region: successor.region) {
+                // What was delivered to the previous successor says nothing about the new one.
                 if successor.region != region { successor.valuesThrough = nil }
                 successor.region = region
-                try move(found, to: .superseded(by: successor, promotion: content.promotion), in: &txn)
+                try movePrimary(found, to: .superseded(by: successor, promotion: content.promotion), in: &txn)
             }
             return successor.region == region && content.claim != .replace ? .superseded : nil
         }
         guard case .primary(let replicas, let former)? = replication else { return nil }
         let replica = replicas.first { $0.region == region }
-        let hasTakenOver = replica?.claim == .succeed
+        let hasTakenOver = replica?.claim == .takeOver
         if former?.region == region, former?.request == content.request { return hasTakenOver ? .takenOver : .detached }
         // Only a region that was given a replica can take over.
-        if let replica, content.claim == .succeed || hasTakenOver {
-            guard theirs > Rank(promotion: former?.promotion ?? 0, region: store.scope.region) else { return .takenOver }
-            let successor = try upToDate(replica, of: found.number, in: txn)
-            try yield(found, to: successor, promotion: content.promotion, in: &txn)
+        if let replica, content.claim == .takeOver || hasTakenOver {
+            guard remoteRank > PromotionRank(promotion: former?.promotion ?? 0, region: store.scope.region) else { return .takenOver }
+            let successor = try withDeliveredValues(replica, of: found.number, in: txn)
+            try markSuperseded(found, by: successor, promotion: content.promotion, in: &txn)
             return .superseded
         }
         try forgetReplica(of: found, in: region, &replication, in: &txn)
@@ -133,82 +137,84 @@ extension Transition {
     private mutating func forgetReplica(
         of record: SecretRecord, in region: String, _ replication: inout SecretReplication?, in txn: inout WriteTransaction
     ) throws {
-        guard case .primary(var replicas, let former)? = replication, let place = replicas.firstIndex(where: { $0.region == region }) else { return }
-        replicas.remove(at: place)
-        let rest = SecretReplication.primary(replicas, former: former)
-        replication = rest
-        try save(rest, of: record.number, record.key, record.suffix, in: &txn)
+        guard case .primary(var replicas, let former)? = replication, let replicaIndex = replicas.firstIndex(where: { $0.region == region }) else { return }
+        replicas.remove(at: replicaIndex)
+        let remaining = SecretReplication.primary(replicas, former: former)
+        replication = remaining
+        try save(remaining, of: record.number, record.key, record.suffix, in: &txn)
         try delete(tables.deliveries, key: StateKeys.delivery(to: region, secret: record.number).span.bytes, in: &txn)
     }
 
     // MARK: Replicas
 
-    private mutating func store(
+    private mutating func storeReplica(
         _ content: SecretCopy<ReplicaValue>.Content, as suffix: ARNSuffix, of key: SecretKey, from region: String, _ found: SecretRecord?,
         _ replication: SecretReplication?, in txn: inout WriteTransaction
     ) throws -> DeliveryResult {
         var origin = SecretReplication.Origin(region: region, request: content.request, promotion: content.promotion, siblings: content.siblings)
-        // The same secret, whose primary was in a third region: this one has taken over from that.
-        var hasMoved = false
+        // Detect whether the sender has taken over this secret from a primary in a third region.
+        var hasPrimaryMoved = false
         if case .replica(let known)? = replication, known.region != region, found?.suffix == suffix {
             let wasPromoted = origin.promotion > 0 && origin.rank > known.rank && known.siblings.contains { $0.region == region }
-            hasMoved = wasPromoted && content.claim != .none
+            hasPrimaryMoved = wasPromoted && content.claim != .none
         }
         let isSuperseded = replication?.successor?.region == region && (mutation.level < .v0_9 || found?.suffix == suffix)
-        let isReplica = hasMoved || replication?.isReplica(of: region) == true || isSuperseded
+        let isReplica = hasPrimaryMoved || replication?.isReplica(of: region) == true || isSuperseded
         if let found, !isReplica {
-            // One that another region or account follows, or that follows another, gives way to none.
-            guard content.claim == .replace, replication?.isElsewhere != true, try store.pair(of: found, in: txn) == nil else { return .nameTaken }
+            // Never overwrite a secret that has or is a replica, in another region or another account.
+            guard content.claim == .replace, replication?.isReplicated != true, try store.accountPair(of: found, in: txn) == nil else { return .nameTaken }
         }
-        // A name that was deleted and made again there is another secret.
+        // A secret that was deleted and recreated under the same name is a different secret.
         let former = isReplica && found?.suffix == suffix ? found : nil
         var record = former ?? SecretRecord(number: position.nextResourceNumber, key, suffix: suffix, at: mutation.at)
         try store.loadVersions(into: &record, in: txn)
         let known = record
         let keyID: KeyID?
-        switch try setKey(of: &record, by: content, in: txn) {
+        switch try setReplicaKey(of: &record, by: content, in: txn) {
         case .usable(let id): keyID = id
         case .unusable(let result):
-            // A right that was revoked must not wait for a key.
+            // A revocation must take effect even while the key is unusable.
             if mutation.level >= .v0_9, let former { try setProtection(content.protection, of: former, in: &txn) }
             return result
         }
-        guard try isComplete(content.versions, with: known, under: keyID, in: txn) else {
-            // After a change of the replica's KMS key the primary sends all values again. Values that go ahead in a delivery of their own carry no
-            // `KmsKeyId`, and are encrypted under the key of the stored record. So the record gets the new key now.
-            if mutation.level >= .v0_6, former != nil, record != known { try save(&record, replacing: SecretPlace(known), in: &txn) }
+        guard try hasAllValues(content.versions, with: known, under: keyID, in: txn) else {
+            // After a change of the replica's KMS key, the primary sends all values again. Values that are sent in
+            // advance carry no `KmsKeyId`, and are encrypted under the key of the stored record. So store the new key
+            // now.
+            if mutation.level >= .v0_6, former != nil, record != known { try save(&record, replacing: SecretSortKeys(known), in: &txn) }
             return .incomplete
         }
 
         if former == nil {
             if let found {
-                if mutation.level >= .v0_9 { try retain(found, replacedBy: region, in: &txn) } else { try remove(found, in: &txn) }
+                if mutation.level >= .v0_9 { try retainReplacedSecret(found, replacedBy: region, in: &txn) } else { try remove(found, in: &txn) }
             }
             _ = takeResourceNumber()
         } else {
-            // These versions may be nowhere else. But at a rejoin the operator has decided.
+            // Keep local versions that may exist nowhere else, except after a rejoin, where the operator has already
+            // decided.
             let isAtRisk =
-                hasMoved || isSuperseded ? content.lacksVersion(of: known) : replication?.hasRejoined != true && content.isOlder(than: known)
+                hasPrimaryMoved || isSuperseded ? content.isMissingVersion(of: known) : replication?.hasJustRejoined != true && content.isOlder(than: known)
             origin.historyThrough = mutation.level >= .v0_9 && isAtRisk ? lastValueNumber : replication?.historyThrough
         }
         (record.description, record.type, record.tags) = (content.description, content.type, content.tags)
         try setVersions(of: &record, to: content.versions, under: keyID, keeping: origin.historyThrough, in: &txn)
         let isPolicyNew = try setPolicy(content.policy, of: record.number, in: &txn)
         try setRotation(content.rotation, ofReplica: record, in: &txn)
-        if former == nil || hasMoved || record != known || isPolicyNew {
+        if former == nil || hasPrimaryMoved || record != known || isPolicyNew {
             if former != nil { record.touch(at: mutation.at) }
-            try save(&record, replacing: former.map { SecretPlace($0) }, in: &txn)
+            try save(&record, replacing: former.map { SecretSortKeys($0) }, in: &txn)
         }
         if former == nil || replication != .replica(origin) { try save(.replica(origin), of: record.number, key, suffix, in: &txn) }
         return .done
     }
 
-    private func setKey(of record: inout SecretRecord, by content: SecretCopy<ReplicaValue>.Content, in txn: borrowing WriteTransaction) throws
+    private func setReplicaKey(of record: inout SecretRecord, by content: SecretCopy<ReplicaValue>.Content, in txn: borrowing WriteTransaction) throws
         -> ReplicaKey
     {
         if content.keepsKey || content.kmsKeyID == nil && mutation.level < .v0_6 { return try store.replicaKey(of: record, in: txn) }
-        // Nobody here knows the caller, so no policy can lend it the key of another account.
-        if let text = content.kmsKeyID, !DefaultKey.isMeant(by: text),
+        // The caller is unknown in this region, so no policy can grant it another account's key.
+        if let text = content.kmsKeyID, !DefaultKey.isIdentified(by: text),
             (try? KeyName(text, for: record.account, in: store.scope))?.account != record.account
         {
             return .unusable(.keyNotFound)
@@ -223,10 +229,10 @@ extension Transition {
         (record.type, record.tags) = (protection.type, protection.tags)
         guard try setPolicy(protection.policy, of: record.number, in: &txn) || record != found else { return }
         record.touch(at: mutation.at)
-        try save(&record, replacing: SecretPlace(found), in: &txn)
+        try save(&record, replacing: SecretSortKeys(found), in: &txn)
     }
 
-    /// - Returns: Whether it was another one.
+    /// - Returns: Whether the policy changed.
     mutating func setPolicy(_ policy: String?, of number: UInt64, in txn: inout WriteTransaction) throws -> Bool {
         let key = StateKeys.number(number)
         let known = try store.open(tables.policies, key: key.span.bytes, in: txn)
@@ -241,9 +247,10 @@ extension Transition {
 }
 
 extension SecretCopy<ReplicaValue>.Content {
-    fileprivate func lacksVersion(of record: SecretRecord) -> Bool { record.versions.contains { own in !versions.contains { $0.id == own.id } } }
+    fileprivate func isMissingVersion(of record: SecretRecord) -> Bool { record.versions.contains { own in !versions.contains { $0.id == own.id } } }
 
-    /// Whether the replica's current version is newer than all of these, as when the primary's region was restored from a snapshot.
+    /// Whether the replica's current version is newer than all versions in this copy, as when the primary's region was
+    /// restored from a snapshot.
     fileprivate func isOlder(than record: SecretRecord) -> Bool {
         guard let current = record.version(labelled: .current) else { return false }
         return versions.allSatisfy { $0.createdAt < current.createdAt }
@@ -251,8 +258,9 @@ extension SecretCopy<ReplicaValue>.Content {
 }
 
 extension SecretReplication {
-    /// Whether it is a former primary that has had no delivery from its successor yet.
-    fileprivate var hasRejoined: Bool {
+    /// Whether the secret is a former primary that has rejoined, but has not yet received a delivery from its
+    /// successor.
+    fileprivate var hasJustRejoined: Bool {
         guard case .replica(let origin) = self else { return false }
         return origin.request == 0
     }
@@ -263,7 +271,7 @@ extension SecretReplication {
     }
 
     /// Whether the secret has replicas, or is one.
-    fileprivate var isElsewhere: Bool {
+    fileprivate var isReplicated: Bool {
         guard case .primary(let replicas, _) = self else { return true }
         return !replicas.isEmpty
     }

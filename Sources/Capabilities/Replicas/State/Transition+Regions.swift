@@ -6,15 +6,15 @@ import Requests
 import Secrets
 import State
 
-/// Regions that the cluster is paired with.
+/// Applies the commands that manage paired regions.
 extension Transition {
     mutating func execute(_ command: RegionCommand, in txn: inout WriteTransaction) throws -> Outcome {
         switch command {
         case .createToken(let key, let expiresAt): try createToken(key, expiresAt: expiresAt, in: &txn)
         case .pair(let region, let token, let given): try pair(try withKnownAuthorities(region, in: txn), token: token, given, in: &txn)
-        case .setPaused(let isPaused, let region): try change(region, in: &txn) { $0.isPaused = isPaused }
-        case .setEndpoints(let endpoints, let region): try change(region, in: &txn) { $0.region.endpoints = endpoints }
-        case .setMembers(let members, let region): try change(region, in: &txn) { if members.isNewer(than: $0.members) { $0.members = members } }
+        case .setPaused(let isPaused, let region): try updateRegion(region, in: &txn) { $0.isPaused = isPaused }
+        case .setEndpoints(let endpoints, let region): try updateRegion(region, in: &txn) { $0.region.endpoints = endpoints }
+        case .setMembers(let members, let region): try updateRegion(region, in: &txn) { if members.isNewer(than: $0.members) { $0.members = members } }
         case .setLevel(let level, let region): try setLevel(level, ofRegion: region, in: &txn)
         case .remove(let region): try remove(region: region, in: &txn)
         case .beginPromotion(let region, let number): try beginPromotion(from: region, number: number, in: &txn)
@@ -39,14 +39,14 @@ extension Transition {
 
     private mutating func createToken(_ key: Digest, expiresAt: Timestamp, in txn: inout WriteTransaction) throws -> Outcome {
         let tokens = try store.regionTokens(in: txn)
-        let forgotten = tokens.filter { $0.record.expiresAt.adding(milliseconds: Limits.joinTokenRetentionMilliseconds) <= mutation.at }
-        guard tokens.count - forgotten.count < Limits.regionTokensMax else { throw RegionFailure.tooManyTokens.asFailure }
-        for token in forgotten { try delete(tables.regions, key: token.key.span.bytes, in: &txn) }
+        let expired = tokens.filter { $0.record.expiresAt.adding(milliseconds: StateLimits.joinTokenRetentionMilliseconds) <= mutation.at }
+        guard tokens.count - expired.count < StateLimits.regionTokensMax else { throw RegionFailure.tooManyTokens.asFailure }
+        for token in expired { try delete(tables.regions, key: token.key.span.bytes, in: &txn) }
         try save(RegionTokenRecord(key: key, expiresAt: expiresAt), at: StateKeys.regionToken(key), in: &txn)
         return .done
     }
 
-    private mutating func pair(_ region: Region, token: Digest?, _ given: GivenEndpoints?, in txn: inout WriteTransaction) throws -> Outcome {
+    private mutating func pair(_ region: Region, token: Digest?, _ given: ConfiguredEndpoints?, in txn: inout WriteTransaction) throws -> Outcome {
         guard region.name != store.scope.region else { throw RegionFailure.ownRegion.asFailure }
         let known = try store.region(region.name, in: txn)
         var record = known ?? RegionRecord(region: region)
@@ -58,30 +58,31 @@ extension Transition {
                 })
             else { throw RegionFailure.tokenUnknown.asFailure }
             if let clusterID = token.clusterID {
-                // Its answer was lost, and it asks again. Once it was removed, the token lets it in no more.
+                // A retry after a lost response succeeds. Once the region has been removed, the token no longer admits
+                // it.
                 guard clusterID == region.clusterID, known?.region.authorityPEM == region.authorityPEM else {
                     throw RegionFailure.tokenUsed.asFailure
                 }
                 return .done
             }
             guard mutation.at < token.expiresAt else { throw RegionFailure.tokenExpired.asFailure }
-            try checkSame(known, region, in: txn)
+            try checkRegionIdentity(known, region, in: txn)
             token.clusterID = region.clusterID
             try save(token, at: key, in: &txn)
         } else {
-            try checkSame(known, region, in: txn)
+            try checkRegionIdentity(known, region, in: txn)
         }
         record.region = region
         if let given { record.given = given }
-        // Operators can so let in a region whose nodes are not taken for its own any more.
+        // Reset the membership, so that pairing again readmits a region whose nodes are no longer recognized.
         record.members = RegionMembers()
         if record != known { try save(record, in: &txn) }
         return .done
     }
 
-    /// Nobody takes the place of a region that is there, or poses as it under another name: its operator removes it first. What tells a cluster is
-    /// its authority; its id is no secret.
-    private func checkSame(_ known: RegionRecord?, _ region: Region, in txn: borrowing WriteTransaction) throws {
+    /// Refuses a cluster that would replace a paired region, or pose as one under another name; the operator must
+    /// remove that region first. A cluster is identified by its CA, since its ID is not secret.
+    private func checkRegionIdentity(_ known: RegionRecord?, _ region: Region, in txn: borrowing WriteTransaction) throws {
         if let known {
             guard known.region.clusterID == region.clusterID, known.region.authorityPEM == region.authorityPEM else {
                 throw RegionFailure.regionTaken(region.name).asFailure
@@ -108,7 +109,7 @@ extension Transition {
 
     private mutating func beginPromotion(from name: String, number: UInt32, in txn: inout WriteTransaction) throws -> Outcome {
         let promotion = Promotion(number: number, at: mutation.at)
-        _ = try change(name, in: &txn) { $0.promotion = promotion }
+        _ = try updateRegion(name, in: &txn) { $0.promotion = promotion }
         try takeOverAccounts(from: name, promotion: number, in: &txn)
         return .done
     }
@@ -119,8 +120,9 @@ extension Transition {
         guard try region(name, in: txn).session == session, session != 0 else { throw RegionFailure.sessionEnded.asFailure }
     }
 
-    /// What the region has learned of this cluster in its session holds no more: it begins another, and asks again.
-    mutating func endSession(of name: String, in txn: inout WriteTransaction) throws { _ = try change(name, in: &txn) { $0.session = 0 } }
+    /// Invalidates what the region has learned about this cluster in its session. The region then starts a new session
+    /// and queries again.
+    mutating func endSession(of name: String, in txn: inout WriteTransaction) throws { _ = try updateRegion(name, in: &txn) { $0.session = 0 } }
 
     private mutating func beginSession(from name: String, in txn: inout WriteTransaction) throws -> Outcome {
         var record = try region(name, in: txn)
@@ -136,25 +138,26 @@ extension Transition {
         record.theirHistory = history
         try save(record, in: &txn)
         for row in try replicationRows(with: name, in: txn) {
-            for replica in row.replication.replicas where replica.region == name { try tell(replica, of: row.number, row.key, row.suffix, in: &txn) }
+            for replica in row.replication.replicas where replica.region == name { try enqueueDelivery(replica, of: row.number, row.key, row.suffix, in: &txn) }
         }
         return .done
     }
 
-    /// The cluster begins anew: what was delivered to other regions, or by them, is not what it remembers.
+    /// Resets all sessions and history IDs when the cluster is refounded, since its record of deliveries in either
+    /// direction may be out of date.
     ///
-    /// - Parameter isRestored: From a snapshot. Its secrets are old, and the cluster that the snapshot was taken of may live on. So it sends nothing
-    ///   until its operator lets it.
-    mutating func forgetHistories(isRestored: Bool, in txn: inout WriteTransaction) throws {
+    /// - Parameter isRestored: Whether the cluster was restored from a snapshot. Its secrets are then stale, and the
+    ///   original cluster may still be running, so all regions are paused until the operator resumes them.
+    mutating func resetRegionHistories(isRestored: Bool, in txn: inout WriteTransaction) throws {
         for var record in try store.regions(in: txn) {
             (record.session, record.history, record.theirHistory) = (0, 0, 0)
             if isRestored { record.isPaused = true }
             try save(record, in: &txn)
             guard isRestored, mutation.level >= .v0_6 else { continue }
-            // Their primaries may have let them go since, and would not say so a second time.
+            // The primaries may have removed these replicas since the snapshot, and would not report that again.
             let name = record.region.name
             for row in try replicationRows(in: txn, where: { $0.isReplica(of: name) }) {
-                try tell(name, .wanted, of: row.number, row.key, row.suffix, in: &txn)
+                try enqueueDelivery(name, .wanted, of: row.number, row.key, row.suffix, in: &txn)
             }
         }
     }
@@ -166,7 +169,7 @@ extension Transition {
         return record
     }
 
-    private mutating func change(_ name: String, in txn: inout WriteTransaction, _ body: (inout RegionRecord) -> Void) throws -> Outcome {
+    private mutating func updateRegion(_ name: String, in txn: inout WriteTransaction, _ body: (inout RegionRecord) -> Void) throws -> Outcome {
         let known = try region(name, in: txn)
         var record = known
         body(&record)

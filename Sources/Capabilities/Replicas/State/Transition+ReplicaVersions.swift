@@ -4,19 +4,21 @@ import LMDB
 import Secrets
 import State
 
-/// The versions of a replica, in another region or another account. All are under its key.
+/// Maintains the versions of a cross-region or cross-account replica. All versions are encrypted under the replica's
+/// key.
 extension Transition {
-    /// Whether each has come with its value, or is there.
-    func isComplete(
+    /// Whether every version either carries its value or is already stored, under `key`.
+    func hasAllValues(
         _ versions: [SecretCopy<ReplicaValue>.Version], with record: SecretRecord, under key: KeyID?, in txn: borrowing WriteTransaction
     ) throws -> Bool {
-        for version in versions where version.value?.value.isUnder(key) != true {
-            guard try store.version(of: record, sameAs: version, under: key, in: txn) != nil else { return false }
+        for version in versions where version.value?.value.isEncryptedUnder(key) != true {
+            guard try store.matchingVersion(of: record, sameAs: version, under: key, in: txn) != nil else { return false }
         }
         return true
     }
 
-    /// A replica has the versions that its primary has labels for, and no other but its history.
+    /// Replaces the replica's versions with the primary's labelled versions, and keeps only the replica's history in
+    /// addition.
     ///
     /// - Parameter history: See ``SecretReplication/Origin/historyThrough``.
     mutating func setVersions(
@@ -26,17 +28,17 @@ extension Transition {
         let known = record
         record.versions = []
         for version in versions {
-            if var same = try store.version(of: known, sameAs: version, under: key, in: txn) {
-                same.labels = version.labels
-                record.versions.append(same)
+            if var existing = try store.matchingVersion(of: known, sameAs: version, under: key, in: txn) {
+                existing.labels = version.labels
+                record.versions.append(existing)
             } else if let value = version.value {
                 record.versions.append(try store(version, value, labels: version.labels, keyID: record.kmsKeyID, in: &txn))
             }
         }
         if let history {
             let earlier = known.versions.filter { $0.valueNumber <= history && record.version($0.id) == nil }
-            // As in any secret, the oldest make room.
-            for var version in earlier.suffix(Limits.versionsPerSecretMax - record.versions.count) {
+            // As in any secret, the oldest versions are evicted first.
+            for var version in earlier.suffix(StateLimits.versionsPerSecretMax - record.versions.count) {
                 version.labels = []
                 record.versions.append(version)
             }
@@ -46,8 +48,8 @@ extension Transition {
         for version in known.versions where !kept.contains(version.valueNumber) { try remove(version, in: &txn) }
     }
 
-    /// Values that are ahead of their labels: nobody finds them until these follow.
-    mutating func add(
+    /// Stores values that were sent ahead of their labels. They are unreachable until the labels arrive.
+    mutating func addReplicaValues(
         _ versions: [SecretCopy<ReplicaValue>.Version], to found: SecretRecord, in txn: inout WriteTransaction
     ) throws -> DeliveryResult {
         var record = found
@@ -57,20 +59,21 @@ extension Transition {
         case .usable(let id): key = id
         case .unusable(let result): return result
         }
-        if mutation.level >= .v0_6, try !isComplete(versions, with: record, under: key, in: txn) { return .incomplete }
-        for version in versions where try store.version(of: record, sameAs: version, under: key, in: txn) == nil {
+        if mutation.level >= .v0_6, try !hasAllValues(versions, with: record, under: key, in: txn) { return .incomplete }
+        for version in versions where try store.matchingVersion(of: record, sameAs: version, under: key, in: txn) == nil {
             guard let value = version.value else { return .incomplete }
-            // Another value under the same id, of a time that one of the two clusters has forgotten. Or the same under another key.
+            // Replace a version with the same ID. It is either a different value, from history that one cluster has
+            // lost, or the same value under another key.
             let former = record.index(of: version.id).map { record.versions.remove(at: $0) }
             if let former { try remove(former, in: &txn) }
-            // Readers get the other value from here on, so watchers must hear of it.
+            // Readers now get a different value, so watchers must be notified.
             if former?.isLabelled == true, mutation.level >= .v0_9 { record.touch(at: mutation.at) }
-            if record.versions.count >= Limits.versionsPerSecretMax, let oldest = record.versions.firstIndex(where: { !$0.isLabelled }) {
+            if record.versions.count >= StateLimits.versionsPerSecretMax, let oldest = record.versions.firstIndex(where: { !$0.isLabelled }) {
                 try remove(record.versions.remove(at: oldest), in: &txn)
             }
             record.versions.append(try store(version, value, labels: former?.labels ?? [], keyID: record.kmsKeyID, in: &txn))
         }
-        try save(&record, replacing: SecretPlace(found), in: &txn)
+        try save(&record, replacing: SecretSortKeys(found), in: &txn)
         return .done
     }
 
@@ -82,6 +85,6 @@ extension Transition {
         try store(new, at: number, createdAt: version.createdAt, in: &txn)
         return SecretVersion(
             id: version.id, createdAt: version.createdAt, labels: labels, kind: version.kind, fingerprint: value.fingerprint, valueNumber: number,
-            kmsKeyID: value.value.isUnder(nil) ? keyID : nil, expiry: value.expiry, author: version.author)
+            kmsKeyID: value.value.isEncryptedUnder(nil) ? keyID : nil, expiry: value.expiry, author: version.author)
     }
 }

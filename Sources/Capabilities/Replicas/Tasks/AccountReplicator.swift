@@ -3,62 +3,62 @@ internal import Logging
 internal import Secrets
 package import State
 
-/// Brings the changes of secrets to their replicas in other accounts.
+/// Copies changes of secrets to their replicas in other accounts.
 package struct AccountReplicator: LeaderTask {
-    private static let copiesAtOnce = 32
-    /// Between two rounds; and between two looks in a cluster that has no such replicas.
-    private static let pause = Duration.milliseconds(300)
-    private static let idlePause = Duration.seconds(1)
+    private static let batchSize = 32
+    /// The delay between rounds. A cluster without cross-account replicas uses `idlePollInterval` instead.
+    private static let pollInterval = Duration.milliseconds(300)
+    private static let idlePollInterval = Duration.seconds(1)
 
     private let services: Services
     private var store: StateStore { services.state.store }
 
-    /// - Parameter services: Say whether the role of a replication may use the KMS keys.
+    /// - Parameter services: Used to check whether a replication's role may use the KMS keys.
     package init(_ services: Services) { self.services = services }
 
     package func run(with state: StateHandle) async {
-        var postponed = Postponed()
+        var backoff = DeliveryBackoff()
         while !Task.isCancelled {
             do {
-                let isUsed = try store.hasAccountReplicas()
-                if isUsed { try await round(with: state, &postponed) }
-                await state.rest(isUsed ? Self.pause : Self.idlePause)
+                let hasReplicas = try store.hasAccountReplicas()
+                if hasReplicas { try await runRound(with: state, &backoff) }
+                await state.sleep(hasReplicas ? Self.pollInterval : Self.idlePollInterval)
             } catch {
                 services.state.logger.error("secrets cannot be read for their replicas in other accounts", metadata: ["error": "\(error)"])
-                await state.rest(Self.idlePause)
+                await state.sleep(Self.idlePollInterval)
             }
         }
     }
 
-    /// Has each secret once, so that one which always changes keeps nobody waiting.
-    private func round(with state: StateHandle, _ postponed: inout Postponed) async throws {
+    /// Copies each pending secret once, so that a constantly changing secret cannot starve the others.
+    private func runRound(with state: StateHandle, _ backoff: inout DeliveryBackoff) async throws {
         await state.waitUntilVisibleOrStalled()
-        var copies = try store.pendingCopies(after: 0, but: postponed, limit: Self.copiesAtOnce)
+        var copies = try store.pendingCopies(after: 0, skipping: backoff, limit: Self.batchSize)
         while let last = copies.last, !Task.isCancelled {
             let commands = try copies.compactMap { copy in
-                try command(for: copy, &postponed).map { (account: copy.primary.account, command: Command.accountReplica($0)) }
+                try command(for: copy, &backoff).map { (account: copy.primary.account, command: Command.accountReplica($0)) }
             }
             await state.propose(all: commands)
-            copies = try store.pendingCopies(after: last.delivery.number, but: postponed, limit: Self.copiesAtOnce)
+            copies = try store.pendingCopies(after: last.delivery.number, skipping: backoff, limit: Self.batchSize)
         }
     }
 
-    private func command(for copy: PendingCopy, _ postponed: inout Postponed) throws -> AccountReplicaCommand? {
+    private func command(for copy: PendingCopy, _ backoff: inout DeliveryBackoff) throws -> AccountReplicaCommand? {
         do {
             guard try isAllowed(copy) else { throw DeliveryResult.keyDenied }
             let command = try store.command(for: copy)
-            postponed.remove(copy.delivery)
+            backoff.remove(copy.delivery)
             return command
         } catch let result as DeliveryResult {
-            postponed.add(copy.delivery)
-            return copy.failure(result)
+            backoff.add(copy.delivery)
+            return copy.failureCommand(result)
         }
     }
 
     private func isAllowed(_ copy: PendingCopy) throws(APIError) -> Bool {
         guard let arn = copy.role else { return true }
         guard let role = try ReplicationRole(arn, for: store.arn(of: copy.primary), services) else { return false }
-        return try role.has(
-            KeyRight.decrypting(copy.primary, services) + KeyRight.encrypting(copy.primary.versions.map(\.id), for: copy.replica, services))
+        return try role.isAllowed(
+            ReplicationKeyPermission.decrypting(copy.primary, services) + ReplicationKeyPermission.encrypting(copy.primary.versions.map(\.id), for: copy.replica, services))
     }
 }

@@ -4,17 +4,18 @@ internal import Operator
 internal import Secrets
 internal import State
 
-/// Finds regions that are unreachable, paused, lag or wait for `rejoin`, and replicas that have failed.
+/// Produces findings for regions that are unreachable, paused, lagging or waiting for `rejoin`, and for failed
+/// replicas.
 struct ReplicaFindings: Sendable {
     /// A region is usually less than a second behind.
     private static let lagSecondsMax = 20.0
-    /// A region needs a moment to elect a leader.
-    private static let silenceMax = Swift.Duration.seconds(10)
-    /// A replica may arrive just before its account.
+    /// Allows a region time to elect a leader.
+    private static let unreachableAfter = Swift.Duration.seconds(10)
+    /// The grace period for failed replicas, since a replica may arrive just before its account.
     private static let grace = Swift.Duration.seconds(8)
 
     let store: StateStore
-    let contacts: RegionContacts
+    let contacts: RegionContactTracker
     var scope = FindingScope.summary
 
     func findings(at now: Timestamp) throws -> [Finding] {
@@ -23,7 +24,7 @@ struct ReplicaFindings: Sendable {
             Self.superseded(by: name, secretCount: count, isPaired: regions.contains { $0.region.name == name })
         }
         for record in regions { findings += try self.findings(of: record, at: now) }
-        return findings + (try replicasInRegions()) + (try replicasInAccounts())
+        return findings + (try crossRegionFindings()) + (try crossAccountFindings())
     }
 
     // MARK: Regions
@@ -51,7 +52,7 @@ struct ReplicaFindings: Sendable {
             ]
         }
         var findings: [Finding] = []
-        if let contact = contacts[name], .now - contact.at > Self.silenceMax {
+        if let contact = contacts[name], .now - contact.at > Self.unreachableAfter {
             let fault = contact.fault?.description ?? "does not answer"
             findings.append(
                 Finding(
@@ -73,7 +74,7 @@ struct ReplicaFindings: Sendable {
 
     // MARK: Replicas
 
-    private func replicasInRegions() throws -> [Finding] {
+    private func crossRegionFindings() throws -> [Finding] {
         try store.withIndex(ReplicationGroup.self) { index, txn in
             var findings: [Finding] = []
             for (group, entries) in index.entries {
@@ -100,19 +101,19 @@ struct ReplicaFindings: Sendable {
         for replica in row.replication.replicas {
             guard case .failed(let result) = replica.status, result != .superseded else { continue }
             let key = replica.kmsKeyID == nil ? "" : ",KmsKeyId=KEY"
-            let again = AWSCommand.text(
+            let retryCommand = AWSCommand.text(
                 "secretsmanager", "replicate-secret-to-regions", "--secret-id", "\(arn)", "--add-replica-regions", "Region=\(replica.region)\(key)")
             return Finding(
                 "replica-failed", .warning, subject: "\(arn)", owner: .secret(row.key.account, arn: "\(arn)"),
                 text: "The replica in \(replica.region) has failed: \(result.reason(for: replica, of: row.key))",
-                advice: result.isPassing ? Self.waitAdvice : again, grace: Self.grace)
+                advice: result.isRetryable ? Self.waitAdvice : retryCommand, grace: Self.grace)
         }
         return nil
     }
 
     private static let waitAdvice = "Fix the cause. The cluster then tries again within five minutes, or at the secret's next change."
 
-    private func replicasInAccounts() throws -> [Finding] {
+    private func crossAccountFindings() throws -> [Finding] {
         try store.withIndex(DeliveryGroup.self) { index, txn in
             var findings: [Finding] = []
             for case (.failedCopy, let entries) in index.entries {
@@ -133,10 +134,10 @@ struct ReplicaFindings: Sendable {
             since: row.since, grace: Self.grace)
     }
 
-    /// Reads the first rows, and counts the others.
+    /// Builds findings for the first rows, and summarizes the rest as a count.
     private func list(_ rows: some RandomAccessCollection<[UInt8]>, _ finding: ([UInt8]) throws -> Finding?) rethrows -> [Finding] {
         let listed = try rows.prefix(scope.listedMax).compactMap(finding)
         guard let last = listed.last, rows.count > listed.count else { return listed }
-        return listed + [last.andMore(rows.count - listed.count)]
+        return listed + [last.overflow(rows.count - listed.count)]
     }
 }

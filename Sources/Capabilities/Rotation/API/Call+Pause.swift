@@ -2,11 +2,11 @@ internal import API
 internal import State
 
 extension Call {
-    /// For a call that is of no use unless a function runs now.
+    /// Guards a call that is useless unless a function can run now.
     ///
-    /// - Throws: The refusal, in a restored cluster whose rotations are still paused.
+    /// - Throws: The error built by `refusal`, if the cluster was restored and its rotations are still paused.
     func refuseWhilePaused(_ refusal: (String) -> APIError) throws(APIError) {
-        guard try store.ask({ try $0.areRotationsPaused() }) else { return }
+        guard try store.runQuery({ try $0.areRotationsPaused() }) else { return }
         throw refusal("This cluster was restored from a snapshot, and runs no function until its operator runs 'conclave rotation resume'.")
     }
 }

@@ -8,7 +8,7 @@ internal import Policies
 package import Secrets
 internal import State
 
-/// ARN and Name, and the version that a rotation is about.
+/// The output of a rotation operation: `ARN`, `Name`, and the `VersionId` being rotated.
 struct RotationOutput: OutputStructure {
     let secret: SecretOutput
     var version: VersionID?
@@ -19,7 +19,7 @@ struct RotationOutput: OutputStructure {
     }
 }
 
-/// What the operations of rotation share.
+/// Helpers shared by the rotation operations.
 extension Call {
     func rotate(_ secret: SecretRecord, _ command: RotationCommand) throws(APIError) -> Reply<RotationOutput> {
         try state.propose(.rotation(secret.reference, command), in: secret.account).map { outcome throws(APIError) in
@@ -31,18 +31,20 @@ extension Call {
         }
     }
 
-    /// For an operation of the service `conclave` that does a part of what one of AWS's does: policies written for AWS deny only that one.
+    /// Enforces explicit denies of the AWS action `operation`. Needed by `conclave` operations that do part of an AWS
+    /// operation, because policies written for AWS deny only the AWS action.
     func requireNoDeny(of operation: String, condition: @escaping (ConditionKey) -> ContextValue? = { _ in nil }) throws(APIError) {
         let check = try services.authorizer.check(resource, self, condition: condition)
         let action = Action("secretsmanager:\(operation)")
         if try check.isDenied(action) { try check.require(action) }
     }
 
-    /// The function that is given, or else the one that the secret has. Both the caller and Secrets Manager must be allowed to invoke it.
+    /// Resolves the given function, or else the secret's configured one. Both the caller and Secrets Manager must be
+    /// allowed to invoke it.
     func rotationFunction(
         _ given: String?, for secret: SecretRecord, condition: @escaping @Sendable (ConditionKey) -> ContextValue? = { _ in nil }
     ) throws(APIError) -> Reply<LambdaFunction> {
-        if let refusal = secret.refusalOfChanges { throw APIError(refusal) }
+        if let refusal = secret.readOnlyRefusal { throw APIError(refusal) }
         guard let text = given?.isEmpty == false ? given : secret.rotation?.settings?.function else {
             throw APIError(.invalidRequest, "No Lambda rotation function ARN is associated with this secret.")
         }
@@ -53,15 +55,16 @@ extension Call {
         }
         return try read { try $0.function(name) }.map { function throws(APIError) in
             try services.authorizer.check(.function(name), self, condition: condition).require(Action(Invoke.right))
-            // AWS's own call does not tell the two apart.
+            // AWS's RotateSecret does not distinguish a missing function from a forbidden one, but TestRotation does.
             if function == nil, endpoint.operation is TestRotation.Type { throw APIError(.resourceNotFound, "Function not found: \(name)") }
-            guard var function, function.mayRotate(arn(of: secret)) else { throw .cannotInvoke }
+            guard var function, function.canRotate(arn(of: secret)) else { throw .cannotInvoke }
             function.arn = name
             return function
         }
     }
 
-    /// The current value under a new id, for a test; nil if the secret has none. The caller does not see it, and it stays under its key.
+    /// Copies the current value under a new version ID for a test rotation; nil if the secret has no value. The caller
+    /// never sees the value, and it keeps its key.
     func copyOfCurrentValue(of secret: SecretRecord) throws(APIError) -> Reply<NewVersion?> {
         let address = SecretAddress(key: secret.key, suffix: secret.suffix)
         return try read { try $0.value(at: address, VersionSelector()) }.map { found throws(APIError) -> NewVersion? in
@@ -69,14 +72,14 @@ extension Call {
             do {
                 return try store.valueCipher.copy(of: stored, as: .random(), at: now, under: try store.material(of: stored.value), by: principal.arn)
             } catch {
-                if let failure = error as? KeyFailure { throw undecryptable(APIError(key: failure)) }
+                if let failure = error as? KeyFailure { throw decryptionError(APIError(key: failure)) }
                 store.suspectDamage()
                 throw APIError.stateDamaged
             }
         }
     }
 
-    /// A `RotationToken` is good for one version of one secret, while its step runs.
+    /// Validates a `RotationToken`, which is good for one version of one secret while its step runs.
     package func check(rotationToken: SecretBytes, for version: VersionID, of secret: SecretTarget) throws(APIError) -> Reply<Void> {
         let id = InvocationID(rotationToken.withUnsafeBytes { String(decoding: $0, as: UTF8.self) })
         return try requireLive(secret).flatMap { record throws(APIError) in

@@ -4,7 +4,7 @@ internal import JSON
 internal import Secrets
 internal import State
 
-/// A runner says what came of an invocation. A late or repeated report changes nothing.
+/// A runner reports the result of an invocation. A late or repeated report changes nothing.
 enum CompleteInvocation: Operation {
     static let name = "CompleteInvocation"
     static let cost = CostClass.light
@@ -26,48 +26,50 @@ enum CompleteInvocation: Operation {
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
         try call.read { store -> [FunctionCommand] in
             guard let id = input.id, let invocation = try store.invocation(id, of: call.account) else { return [] }
-            let result = try kept(of: input.result, invocation, store, call)
+            let result = try storedResult(of: input.result, invocation, store, call)
             return [.complete(invocation.key, nonce: id.nonce, secret: invocation.secret?.name, result)]
         }.flatMap { commands throws(APIError) in
             try call.propose(commands).map { _ in
-                // So that runners who wait here see the next step.
+                // Trigger a commit, so that runners that long-poll on this node see the next step.
                 call.services.state.applier.whenVisibleOrStalled(nil) { _ in }
                 return NoOutput()
             }
         }
     }
 
-    /// A caller gets the whole result. Of a step one sentence is kept, without the secret's values: errors of programs quote all sorts of things.
-    private static func kept(of result: InvocationResult, _ invocation: Invocation, _ store: StateStore, _ call: Call) throws -> InvocationResult {
+    /// Returns the part of a result that is stored. A direct invocation keeps its whole result. A rotation step keeps
+    /// one message with the secret's values masked, since error messages can quote anything.
+    private static func storedResult(of result: InvocationResult, _ invocation: Invocation, _ store: StateStore, _ call: Call) throws -> InvocationResult {
         guard case .step(_, let secret, _, let isTest) = invocation.purpose else {
-            let limit = Limits.functionPayloadBytesMax
+            let limit = StateLimits.functionPayloadBytesMax
             if result.text.utf8.count <= limit { return result }
             return .failure("Function.ResponseSizeTooLarge", "Response payload size exceeded maximum allowed payload size (\(limit) bytes).")
         }
         var members = Members((try? JSONReader.read(result.text.utf8.span.bytes)) ?? .null)
         let parts = (result.isError ? ["errorType", "errorMessage"] : ["message"]).compactMap { members.optional($0, StringShape()) }
-        var sentence = parts.isEmpty && result.isError ? "The function has failed, and does not say why." : parts.joined(separator: ": ")
+        var message = parts.isEmpty && result.isError ? "The function failed without an error message." : parts.joined(separator: ": ")
         if !result.isError, !isTest {
-            // Of a step that went well only the notes are kept. Nodes older than release 0.9 would drop them.
-            guard let notes = sentence.firstRange(of: "Note: "), try store.level() >= .v0_9 else {
+            // A successful step keeps only its notes. Nodes older than release 0.9 would drop them.
+            guard let notes = message.firstRange(of: "Note: "), try store.level() >= .v0_9 else {
                 return InvocationResult(isError: false, text: "")
             }
-            sentence.removeSubrange(..<notes.lowerBound)
+            message.removeSubrange(..<notes.lowerBound)
         }
         let address = SecretAddress(key: SecretKey(account: invocation.key.account, name: secret.name), suffix: secret.suffix)
-        // What is hidden tells whether a guess was right, so only a function that may know the value is heard.
+        // Masking reveals whether a guess was right, so keep the message only if the function is allowed to read the
+        // value.
         let function = try store.function(of: invocation)
         do throws(APIError) {
             guard let function else { throw .functionNotFound(invocation.key.function) }
             let values = try FunctionRole(of: function, call).values(of: address, call)
-            return InvocationResult(isError: result.isError, text: ValueMask(values).masking(sentence).printable)
+            return InvocationResult(isError: result.isError, text: ValueMask(values).masking(message).printable)
         } catch {
             return InvocationResult(isError: result.isError, text: error.message ?? "")
         }
     }
 }
 
-/// A runner fetches a function's zip file, part by part.
+/// A runner downloads a function's zip file, one part per call.
 enum GetFunctionCode: Operation {
     static let name = "GetFunctionCode"
     static let cost = CostClass.light
@@ -98,7 +100,7 @@ enum GetFunctionCode: Operation {
                 json.member("PartCount", Int64(id.partCount))
             }
         }.map { output throws(APIError) in
-            guard let output else { throw APIError(.resourceNotFound, "The function has other code by now.") }
+            guard let output else { throw APIError(.resourceNotFound, "The function's code has changed.") }
             return output
         }
     }

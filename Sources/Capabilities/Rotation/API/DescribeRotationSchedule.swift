@@ -3,7 +3,8 @@ internal import JSON
 internal import Secrets
 internal import State
 
-/// When a secret would be rotated after a RotateSecret with the same members, if each rotation succeeded at once. It changes nothing.
+/// Previews the rotation dates that RotateSecret would produce with the same parameters, assuming that each rotation
+/// succeeds immediately. Changes nothing.
 enum DescribeRotationSchedule: SecretOperation {
     static let name = "DescribeRotationSchedule"
     static let action = DescribeRotation.name
@@ -24,13 +25,13 @@ enum DescribeRotationSchedule: SecretOperation {
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
         try call.require(secret).flatMap { record throws(APIError) in
-            let given = try input.rules?.rules(takesSeconds: call.services.takesShortSchedules)
+            let given = try input.rules?.rules(allowsShortSchedules: call.services.takesShortSchedules)
             return try call.read { store in
                 var rotation = try store.rotationReport(of: record).rotation
-                let before = rotation.settings
-                (rotation.settings, rotation.run) = (RotationSettings(function: "", rules: given ?? before?.rules, isEnabled: true), nil)
-                let keepsWindow = !input.rotatesImmediately && before?.isEnabled == true && rotation.settings?.rules == before?.rules
-                if !keepsWindow { rotation.plan(after: call.now) }
+                let previousSettings = rotation.settings
+                (rotation.settings, rotation.run) = (RotationSettings(function: "", rules: given ?? previousSettings?.rules, isEnabled: true), nil)
+                let keepsWindow = !input.rotatesImmediately && previousSettings?.isEnabled == true && rotation.settings?.rules == previousSettings?.rules
+                if !keepsWindow { rotation.scheduleNextWindow(after: call.now) }
                 let planned = upcoming(rotation, secret: record.number, from: call.now)
                 return PlainOutput { json in
                     json.array("Rotations", planned) { json, each in
@@ -45,13 +46,13 @@ enum DescribeRotationSchedule: SecretOperation {
         }
     }
 
-    private typealias Planned = (at: Timestamp, window: ClosedRange<Timestamp>)
+    private typealias PlannedRotation = (at: Timestamp, window: ClosedRange<Timestamp>)
 
-    private static func upcoming(_ rotation: SecretRotation, secret: UInt64, from now: Timestamp) -> [Planned] {
+    private static func upcoming(_ rotation: SecretRotation, secret: UInt64, from now: Timestamp) -> [PlannedRotation] {
         var rotation = rotation
         return (0..<rotationCount).compactMap { _ in
             guard let window = rotation.window, let due = rotation.dueAt(secret: secret) else { return nil }
-            rotation.plan(after: max(due, now))
+            rotation.scheduleNextWindow(after: max(due, now))
             return (max(due, now), window)
         }
     }

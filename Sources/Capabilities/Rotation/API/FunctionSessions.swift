@@ -3,14 +3,14 @@ package import Access
 package import Policies
 internal import State
 
-/// The credentials of a function count only while a runner is working on the invocation that they were made for.
-package final class FunctionSessions: ClaimedSessions {
+/// Ensures that a function's credentials are valid only while a runner holds the invocation that they were issued for.
+package final class FunctionSessions: RunnerSessionIssuer {
     package init() {}
 
-    /// The call, behind the read barrier.
+    /// Checks the runner's claim, and returns the call after it has passed the read barrier.
     ///
-    /// - Throws: UnrecognizedClientException if the invocation was completed, or its time is up.
-    package func whileHolding(_ claim: Session.RunnerClaim, _ call: Call) throws(APIError) -> Reply<Call> {
+    /// - Throws: UnrecognizedClientException if the invocation has completed or timed out.
+    package func requireActiveClaim(_ claim: Session.RunnerClaim, _ call: Call) throws(APIError) -> Reply<Call> {
         guard let owner = AccountID(claim.account) else { throw .unrecognizedClient }
         return try call.current().flatMap { call throws(APIError) in
             try call.read { try $0.claimedInvocation(of: owner, number: claim.number) }.map { found throws(APIError) -> Call in
@@ -21,7 +21,7 @@ package final class FunctionSessions: ClaimedSessions {
         }
     }
 
-    package func explaining(_ refusal: String, of action: Action, to principal: Principal) -> String {
+    package func clarify(_ refusal: String, of action: Action, to principal: Principal) -> String {
         FunctionRole.explaining(refusal, of: action, to: principal)
     }
 
@@ -29,9 +29,9 @@ package final class FunctionSessions: ClaimedSessions {
 }
 
 extension Call {
-    /// What the session of an invocation names; nil while the cluster has nodes that could not read it.
+    /// The claim to embed in an invocation's session; nil while the cluster has nodes that could not decode it.
     func runnerClaim(on id: InvocationID, of account: AccountID) throws(APIError) -> Session.RunnerClaim? {
-        guard try store.ask({ try $0.level() }) >= .v0_9 else { return nil }
+        guard try store.runQuery({ try $0.level() }) >= .v0_9 else { return nil }
         return Session.RunnerClaim(account: account.description, number: id.number, nonce: id.nonce)
     }
 }

@@ -1,12 +1,13 @@
 internal import Secrets
 internal import State
 
-/// What a runner and its function know an invocation by, in the form of a UUID. For a step it is also the `RotationToken`.
+/// The ID by which a runner and its function refer to an invocation, formatted as a UUID. For a rotation step it is
+/// also the `RotationToken`.
 struct InvocationID: CustomStringConvertible, Sendable {
     let number: UInt64
     let nonce: UInt64
 
-    /// - Returns: Nil for one that no runner has.
+    /// - Returns: Nil if no runner has claimed the invocation.
     init?(_ invocation: Invocation) {
         guard let claim = invocation.claim else { return nil }
         (number, nonce) = (invocation.key.number, claim.nonce)
@@ -24,7 +25,7 @@ struct InvocationID: CustomStringConvertible, Sendable {
 }
 
 extension StateStore {
-    /// The invocation of that id, as long as its claim holds.
+    /// Returns the invocation with that ID, as long as the claim in the ID is still current.
     func invocation(_ id: InvocationID?, of account: AccountID) throws -> Invocation? {
         guard let id, let invocation = try claimedInvocation(of: account, number: id.number) else { return nil }
         return invocation.claim?.nonce == id.nonce ? invocation : nil
@@ -32,6 +33,6 @@ extension StateStore {
 }
 
 extension Invocation {
-    /// Of a step.
+    /// The secret being rotated; nil unless the invocation is a rotation step.
     var secret: SecretReference? { if case .step(_, let secret, _, _) = purpose { secret } else { nil } }
 }

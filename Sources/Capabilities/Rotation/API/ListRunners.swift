@@ -3,7 +3,7 @@ internal import JSON
 internal import NIOCore
 internal import State
 
-/// The runners of the caller's account that any node has lately heard from.
+/// Lists the runners of the caller's account that recently polled any node.
 enum ListRunners: Operation {
     static let name = "ListRunners"
     static let cost = CostClass.status
@@ -16,12 +16,12 @@ enum ListRunners: Operation {
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        let register = call.services.state.component(RunnerRegister.self)
-        return try call.read { try busyRunners(of: call.account, in: $0) }.flatMap { busy in
+        let registry = call.services.state.component(RunnerRegistry.self)
+        return try call.read { try runningCounts(of: call.account, in: $0) }.flatMap { busy in
             let output = call.eventLoop.makeFutureWithTask {
-                let (sightings, isComplete) = try await register.sightings(of: call.account)
+                let (runners, isComplete) = try await registry.sightings(of: call.account)
                 return PlainOutput { json in
-                    json.array("Runners", sightings) { json, each in json.object { write(each, running: busy[each.runner.name] ?? 0, to: &$0) } }
+                    json.array("Runners", runners) { json, each in json.object { write(each, running: busy[each.runner.name] ?? 0, to: &$0) } }
                     json.member("Complete", isComplete)
                 }
             }
@@ -29,19 +29,19 @@ enum ListRunners: Operation {
         }
     }
 
-    /// How many invocations each name has claimed and not ended.
-    private static func busyRunners(of account: AccountID, in store: StateStore) throws -> [String: Int64] {
+    /// Counts the claimed, unfinished invocations by runner name.
+    private static func runningCounts(of account: AccountID, in store: StateStore) throws -> [String: Int64] {
         try store.claimedInvocations(of: account).reduce(into: [:]) { counts, invocation in
             if case .answer = invocation.purpose { return }
             if let name = invocation.claim?.runner { counts[name, default: 0] += 1 }
         }
     }
 
-    private static func write(_ sighting: RunnerRegister.Sighting, running: Int64, to json: inout JSONWriter) {
-        let runner = sighting.runner
+    private static func write(_ activity: RunnerRegistry.Sighting, running: Int64, to json: inout JSONWriter) {
+        let runner = activity.runner
         json.member("Name", runner.name)
         json.member("Caller", runner.caller)
-        json.member("SecondsSinceSeen", sighting.secondsAgo)
+        json.member("SecondsSinceSeen", activity.secondsAgo)
         json.member("Running", running)
         if let functions = runner.functions { json.array("Functions", functions) { $0.string($1) } }
         if runner.hasMoreFunctions { json.member("MoreFunctions", true) }

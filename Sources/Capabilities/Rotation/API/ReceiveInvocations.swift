@@ -7,11 +7,12 @@ internal import NIOCore
 internal import Secrets
 internal import State
 
-/// A runner asks for work of its account, and gets with each invocation the function and the credentials of its role.
+/// A runner polls for its account's work. Each invocation is returned with its function and the credentials of the
+/// function's role.
 enum ReceiveInvocations: Operation {
     static let name = "ReceiveInvocations"
     static let cost = CostClass.light
-    /// A node that stops waits for its open requests.
+    /// Caps the long poll, because a stopping node waits for its open requests.
     private static let waitSecondsMax: Int64 = 2
 
     struct Input: InputStructure {
@@ -31,7 +32,7 @@ enum ReceiveInvocations: Operation {
     }
 
     struct Output: OutputStructure {
-        var assignments: [Assignment] = []
+        var assignments: [InvocationAssignment] = []
 
         func write(to json: inout JSONWriter) { json.member("Invocations", objects: assignments) }
     }
@@ -43,23 +44,25 @@ enum ReceiveInvocations: Operation {
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
-        let runner = RunnerRegister.Runner(name: input.runner, caller: call.principal.arn, functions: input.functions)
-        call.services.state.component(RunnerRegister.self).note(runner, of: call.account)
-        // Not even what the original cluster has handed to this runner before.
-        guard try !call.store.ask({ try $0.areRotationsPaused() }) else {
+        let runner = RunnerRegistry.Runner(name: input.runner, caller: call.principal.arn, functions: input.functions)
+        call.services.state.component(RunnerRegistry.self).note(runner, of: call.account)
+        // While rotations are paused, return nothing, not even invocations that the original cluster had assigned to
+        // this runner.
+        guard try !call.store.runQuery({ try $0.areRotationsPaused() }) else {
             return try call.wait(until: .now() + .seconds(min(input.waitSeconds, waitSecondsMax))) { try $0.areRotationsPaused() ? nil : true }
                 .map { _ in Output() }
         }
         return try call.current().flatMap { call throws(APIError) in
-            try call.read { (own: try claimed(by: input, call, $0), next: try claims(for: input, call, $0)) }.flatMap { found throws(APIError) in
-                // The answer to this call was lost.
-                guard found.own.isEmpty else { return try hand(found.own, call) }
+            try call.read { (own: try claimedInvocations(by: input, call, $0), next: try claimCommands(for: input, call, $0)) }.flatMap { found throws(APIError) in
+                // This is a retry after a lost response, so return the invocations that this receipt already claimed.
+                guard found.own.isEmpty else { return try assign(found.own, call) }
                 guard found.next.isEmpty else {
-                    return try call.propose(found.next).flatMap { _ throws(APIError) in try call.read { try claimed(by: input, call, $0) } }
-                        .flatMap { own throws(APIError) in try hand(own, call) }
+                    return try call.propose(found.next).flatMap { _ throws(APIError) in try call.read { try claimedInvocations(by: input, call, $0) } }
+                        .flatMap { own throws(APIError) in try assign(own, call) }
                 }
-                // Work only ends the wait. The next call claims it, for this one's runner may be gone by then. Work that becomes due by
-                // time ends it, too: only an entry of the leader's ``RotationScheduler`` makes an invocation of it.
+                // New work only ends the long poll. The next call claims it, since this call's runner may be gone by
+                // then. Scheduled work also ends the poll, because it becomes an invocation only through a log entry
+                // from the leader's ``RotationScheduler``.
                 return try call.wait(until: .now() + .seconds(min(input.waitSeconds, waitSecondsMax))) {
                     try $0.waitingInvocations(of: call.account, functions: input.functions, limit: 1).first
                 }.map { _ in Output() }
@@ -67,9 +70,9 @@ enum ReceiveInvocations: Operation {
         }
     }
 
-    private static func claims(for input: Input, _ call: Call, _ store: StateStore) throws -> [FunctionCommand] {
+    private static func claimCommands(for input: Input, _ call: Call, _ store: StateStore) throws -> [FunctionCommand] {
         let waiting = try store.waitingInvocations(of: call.account, functions: input.functions, limit: input.count)
-        // Events of callers may be large: one of them in an answer.
+        // Events of direct invocations may be large, so a response contains at most one.
         let count = waiting.prefix { $0.secret != nil }.count + 1
         return try waiting.prefix(count).map { invocation in
             let claim = InvocationClaim(nonce: SecureRandom.identifier().low, receipt: input.receipt, runner: input.runner)
@@ -78,39 +81,39 @@ enum ReceiveInvocations: Operation {
         }
     }
 
-    private static func claimed(by input: Input, _ call: Call, _ store: StateStore) throws -> [(Invocation, LambdaFunction?)] {
+    private static func claimedInvocations(by input: Input, _ call: Call, _ store: StateStore) throws -> [(Invocation, LambdaFunction?)] {
         try store.claimedInvocations(of: call.account).filter { $0.claim?.receipt == input.receipt }.map { ($0, try store.function(of: $0)) }
     }
 
-    /// What cannot be run ends here, with the reason.
-    private static func hand(_ claimed: [(Invocation, LambdaFunction?)], _ call: Call) throws(APIError) -> Reply<Output> {
+    /// Builds the response. An invocation that cannot run is completed here as a failure, with the reason.
+    private static func assign(_ claimed: [(Invocation, LambdaFunction?)], _ call: Call) throws(APIError) -> Reply<Output> {
         var output = Output()
-        var ends: [FunctionCommand] = []
+        var completions: [FunctionCommand] = []
         for (invocation, function) in claimed {
             guard let id = InvocationID(invocation) else { continue }
             do throws(APIError) {
-                if let assignment = try Assignment(invocation, id, function, call) { output.assignments.append(assignment) }
+                if let assignment = try InvocationAssignment(invocation, id, function, call) { output.assignments.append(assignment) }
             } catch {
                 let reason = error.message ?? ""
                 let result = invocation.secret == nil ? .failure(error.code.wire.type, reason) : InvocationResult(isError: true, text: reason)
-                ends.append(.complete(invocation.key, nonce: id.nonce, secret: invocation.secret?.name, result))
+                completions.append(.complete(invocation.key, nonce: id.nonce, secret: invocation.secret?.name, result))
             }
         }
-        return try call.propose(ends).map { [output] _ in output }
+        return try call.propose(completions).map { [output] _ in output }
     }
 }
 
-/// An invocation with all that it takes to run it.
-struct Assignment: OutputStructure {
+/// An invocation together with everything that a runner needs to run it.
+struct InvocationAssignment: OutputStructure {
     private let id: InvocationID
     private let payload: String
     private var isTest = false
     private let function: LambdaFunction
     private let session: NewSession
 
-    /// Function, permission and role count as they are now, for each step anew.
+    /// Evaluates the function, its permission and its role as they are now, separately for each step.
     ///
-    /// - Returns: Nil for one that is over.
+    /// - Returns: Nil if the invocation has completed or timed out.
     fileprivate init?(_ invocation: Invocation, _ id: InvocationID, _ function: LambdaFunction?, _ call: Call) throws(APIError) {
         guard let end = invocation.deadline, end > call.now else { return nil }
         guard let function else { throw .functionNotFound(invocation.key.function) }
@@ -119,7 +122,7 @@ struct Assignment: OutputStructure {
         case .call(let event, _): payload = event
         case .step(let step, let secret, let token, let isTest):
             let arn = call.state.arn(of: secret)
-            guard function.mayRotate(arn) else { throw .cannotInvoke }
+            guard function.canRotate(arn) else { throw .cannotInvoke }
             self.isTest = isTest
             payload = JSONWriter.text { json in
                 json.member("Step", "\(step)")
@@ -129,7 +132,7 @@ struct Assignment: OutputStructure {
             }
         }
         let role = try FunctionRole(of: function, call)
-        (self.id, self.function) = (id, try role.runnable(function, call))
+        (self.id, self.function) = (id, try role.withDecryptedEnvironment(function, call))
         let claim = try call.runnerClaim(on: id, of: invocation.key.account)
         session = try role.session(for: claim, until: end, rotating: invocation.secret.map(call.state.arn(of:)), call)
     }
@@ -144,10 +147,10 @@ struct Assignment: OutputStructure {
 }
 
 extension LambdaFunction {
-    /// For a runner to fetch the code, start it, and report.
+    /// Extra time for a runner to download the code, start it and report the result.
     fileprivate static let marginSeconds: Int64 = 30
 
-    /// How long an invocation is a runner's.
+    /// How long a runner's claim on an invocation lasts.
     var claimSeconds: Int64 { content.timeoutSeconds + Self.marginSeconds }
 }
 

@@ -2,7 +2,7 @@ internal import API
 internal import Policies
 internal import Secrets
 
-/// RotateSecret (behaviour 3.13): sets function and rules, and begins a rotation or a test of it.
+/// RotateSecret (behaviour 3.13): sets the function and rules, and starts a rotation or a test rotation.
 package enum RotateSecret: SecretOperation {
     static let name = "RotateSecret"
 
@@ -35,11 +35,11 @@ package enum RotateSecret: SecretOperation {
         }
     }
 
-    /// In AWS's order, as far as it is known.
+    /// Validates in the same order as AWS, as far as that order is known.
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<RotationOutput> {
         let token = try requireToken(input.token, orElse: .invalidParameter)
         return try call.requireLive(secret).flatMap { record throws(APIError) in
-            let rules = try input.rules?.rules(takesSeconds: call.services.takesShortSchedules)
+            let rules = try input.rules?.rules(allowsShortSchedules: call.services.takesShortSchedules)
             return try call.rotationFunction(input.lambdaARN, for: record) { condition($0, of: input) }.flatMap { function throws(APIError) in
                 let start: Reply<RotationCommand.Start> =
                     input.rotatesImmediately == false ? try call.copyOfCurrentValue(of: record).map { .later(copy: $0) } : .now(.now(token: token))
@@ -62,9 +62,9 @@ struct RotationRulesInput: InputStructure {
         scheduleExpression = members.optional("ScheduleExpression", Shapes.scheduleExpression)
     }
 
-    /// - Returns: Nil if it has no member.
-    /// - Throws: InvalidParameterException for members that make no schedule.
-    func rules(takesSeconds: Bool) throws(APIError) -> RotationRules? {
+    /// - Returns: Nil if no member is set.
+    /// - Throws: InvalidParameterException if the members do not form a valid schedule.
+    func rules(allowsShortSchedules: Bool) throws(APIError) -> RotationRules? {
         guard duration == nil || automaticallyAfterDays != nil || scheduleExpression != nil else {
             throw APIError(
                 .invalidParameter, "You must provide a schedule expression or rotation frequency when using the duration option.")
@@ -75,9 +75,9 @@ struct RotationRulesInput: InputStructure {
         guard automaticallyAfterDays != nil || scheduleExpression != nil else { return nil }
         let rules = RotationRules(days: automaticallyAfterDays.map { UInt16($0) }, expression: scheduleExpression, duration: duration)
         do throws(ScheduleError) {
-            if try RotationSchedule(rules).isShort, !takesSeconds { throw RotationSchedule.rateOutOfRange }
+            if try RotationSchedule(rules).isRateInSeconds, !allowsShortSchedules { throw RotationSchedule.rateOutOfRange }
         } catch {
-            // AWS's text is not known.
+            // AWS's message for this case is unknown.
             throw APIError(.invalidParameter, "Invalid rotation schedule. \(error.reason)")
         }
         return rules
@@ -100,7 +100,8 @@ package enum CancelRotateSecret: SecretOperation {
 
     static func run(_ input: SecretIDInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<RotationOutput> {
         try call.requireLive(secret).flatMap { record throws(APIError) in
-            // Nothing is to be written, so this also works while nodes of an older release run.
+            // There is nothing to write. Skipping the proposal lets this call work while nodes of an older release are
+            // running.
             if record.rotation == nil, record.primaryRegion == nil {
                 return .now(RotationOutput(secret: SecretOutput(call.arn(of: record))))
             }

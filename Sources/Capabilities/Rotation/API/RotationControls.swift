@@ -4,7 +4,7 @@ internal import Policies
 internal import Secrets
 internal import State
 
-/// Begins the next try of a rotation now.
+/// Starts the next attempt of a rotation immediately.
 package enum RetryRotation: SecretOperation {
     static let name = "RetryRotation"
 
@@ -14,7 +14,7 @@ package enum RetryRotation: SecretOperation {
     }
 }
 
-/// Gives a rotation up. Its value stays readable by the version's id.
+/// Abandons a rotation. The pending value stays readable by its version ID.
 package enum AbandonRotation: SecretOperation {
     static let name = "AbandonRotation"
 
@@ -24,21 +24,22 @@ package enum AbandonRotation: SecretOperation {
     }
 }
 
-/// AWS's test rotation without switching rotation on, and a look at the rights that the other three steps need.
+/// Runs AWS's test rotation without enabling rotation, and checks the permissions that the other three steps need.
 package enum TestRotation: SecretOperation {
     static let name = "TestRotation"
-    private static let rights = ["DescribeSecret", "GetSecretValue", "PutSecretValue", "UpdateSecretVersionStage"]
+    private static let requiredActions = ["DescribeSecret", "GetSecretValue", "PutSecretValue", "UpdateSecretVersionStage"]
 
     struct Input: SecretInput {
         let secretID: String
         let function: String?
-        /// Whether the caller knows how to wait for a ``RotationCheck``: that of release 0.8.0 would wait until the rotation ends.
-        let takesCheck: Bool
+        /// Whether the client can wait for a ``RotationCheck``. A client of release 0.8.0 would wait until the rotation
+        /// ends.
+        let supportsCheck: Bool
 
         init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
             function = members.optional("FunctionName", Shapes.rotationLambdaARN)
-            takesCheck = members.optional("WhileFailing", StringShape(oneOf: ["Check", "Refuse"])) == "Check"
+            supportsCheck = members.optional("WhileFailing", StringShape(oneOf: ["Check", "Refuse"])) == "Check"
         }
     }
 
@@ -55,36 +56,38 @@ package enum TestRotation: SecretOperation {
             try call.refuseWhilePaused { APIError(.invalidRequest, $0) }
             return try call.rotationFunction(given, for: record).flatMap { function throws(APIError) in
                 let role = try FunctionRole(of: function, call)
-                try role.require(rights, on: SecretAddress(key: record.key, suffix: record.suffix), call)
+                try role.require(requiredActions, on: SecretAddress(key: record.key, suffix: record.suffix), call)
                 try role.requireKey(of: record, call)
                 let state = try call.read { (rotation: try $0.rotationReport(of: record).rotation, level: try $0.level()) }
                 return try state.flatMap { now throws(APIError) in
-                    guard input.takesCheck, now.level >= .v0_9, let run = now.rotation.stalledRun else { return try test(function, record, call) }
-                    return try check(function, record, beside: run, isSet: now.rotation.hasSetPassword, call)
+                    guard input.supportsCheck, now.level >= .v0_9, let run = now.rotation.stalledRun else { return try startTest(function, record, call) }
+                    return try startCheck(function, record, beside: run, isPasswordSet: now.rotation.hasSetPassword, call)
                 }
             }
         }
     }
 
-    private static func test(_ function: LambdaFunction, _ record: SecretRecord, _ call: Call) throws(APIError) -> Reply<RotationOutput> {
+    private static func startTest(_ function: LambdaFunction, _ record: SecretRecord, _ call: Call) throws(APIError) -> Reply<RotationOutput> {
         try call.copyOfCurrentValue(of: record).flatMap { copy throws(APIError) in
             guard let copy else { throw APIError(StoreFailure.labelNotFound(.current)) }
             return try call.rotate(record, .test(function: function.arn.qualified, copy: copy))
         }
     }
 
-    /// The run keeps AWSPENDING, so there is no copy. Given the current version, a function written for AWS would succeed without testing anything.
-    private static func check(
-        _ function: LambdaFunction, _ record: SecretRecord, beside run: RotationRun, isSet: Bool, _ call: Call
+    /// Starts a check alongside a stalled rotation. The run holds AWSPENDING, so no test copy can be made. A function
+    /// written for AWS would succeed on the current version without testing anything, so it needs the pending password
+    /// to be set.
+    private static func startCheck(
+        _ function: LambdaFunction, _ record: SecretRecord, beside run: RotationRun, isPasswordSet: Bool, _ call: Call
     ) throws(APIError) -> Reply<RotationOutput> {
         let handler = function.content.handler
-        guard isSet || handler.hasPrefix(BuiltInFunction.prefix) && handler != BuiltInFunction.url.handler else {
+        guard isPasswordSet || handler.hasPrefix(BuiltInFunction.prefix) && handler != BuiltInFunction.url.handler else {
             throw APIError(
                 .invalidRequest,
                 "The role has its rights. The function itself can only test the version with AWSPENDING, and setSecret has not succeeded for it yet. "
                     + "'conclave rotation show' has the error, and 'conclave rotation retry' tries again.")
         }
-        guard let version = isSet ? run.token : record.version(labelled: .current)?.id else { throw APIError(StoreFailure.labelNotFound(.current)) }
+        guard let version = isPasswordSet ? run.token : record.version(labelled: .current)?.id else { throw APIError(StoreFailure.labelNotFound(.current)) }
         return try call.rotate(record, .check(function: function.arn.qualified, version: version))
     }
 }

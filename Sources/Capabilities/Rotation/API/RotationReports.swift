@@ -3,7 +3,7 @@ package import JSON
 internal import Secrets
 internal import State
 
-/// Where the rotation of a secret stands, with the log of its steps.
+/// Returns the status of a secret's rotation, with the log of its steps.
 enum DescribeRotation: SecretOperation {
     static let name = "DescribeRotation"
     static let isReadOnly = true
@@ -15,7 +15,8 @@ enum DescribeRotation: SecretOperation {
     }
 }
 
-/// The secrets that RotateSecret was called for, by name. It does not show what functions said: that is decided for each secret.
+/// Lists the secrets that have rotation settings, by name. Omits the messages of functions, since access to those is
+/// authorized per secret.
 enum ListRotations: Operation {
     static let name = "ListRotations"
     static let cost = CostClass.query
@@ -23,23 +24,23 @@ enum ListRotations: Operation {
 
     struct Input: InputStructure {
         let nextToken: String?
-        let isForTroubles: Bool
+        let isTroubledOnly: Bool
 
         init(reading members: inout Members) {
             nextToken = members.optional("NextToken", Shapes.nextToken)
-            isForTroubles = members.flag("Troubled")
+            isTroubledOnly = members.flag("Troubled")
         }
     }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        guard !input.isForTroubles else {
+        guard !input.isTroubledOnly else {
             guard input.nextToken == nil else { throw .invalidNextToken }
-            return try call.readAtLength { try troubles(of: call.account, at: call.now, in: $0) }
+            return try call.readOffloaded { try listTroubled(of: call.account, at: call.now, in: $0) }
         }
         var query = ListQuery(account: call.account)
-        (query.order, query.limit) = (.name, Limits.secretsPerPageMax)
+        (query.order, query.limit) = (.name, StateLimits.secretsPerPageMax)
         return try call.list(query, token: input.nextToken, call.pageScope([])) { $0.rotation?.settings != nil }.flatMap { page throws(APIError) in
             try call.read { store in
                 let all = try page.records.map { RotationStatus(report: try store.rotationReport(of: $0), arn: store.arn(of: $0), hasDetails: false) }
@@ -51,9 +52,9 @@ enum ListRotations: Operation {
         }
     }
 
-    /// One page, from the index: among many secrets, those that fail are found without a scan.
-    private static func troubles(of account: AccountID, at now: Timestamp, in store: StateStore) throws -> PlainOutput {
-        let (arns, hasMore) = try store.troubledRotations(of: account, at: now, limit: Limits.secretsPerPageMax)
+    /// Returns one page of troubled rotations. Uses the index, so failing secrets are found without a scan.
+    private static func listTroubled(of account: AccountID, at now: Timestamp, in store: StateStore) throws -> PlainOutput {
+        let (arns, hasMore) = try store.secretsWithRotationProblems(of: account, at: now, limit: StateLimits.secretsPerPageMax)
         let all = try arns.compactMap { arn in
             try store.record(at: SecretAddress(key: SecretKey(account: account, name: arn.name), suffix: arn.suffix))
                 .map { RotationStatus(report: try store.rotationReport(of: $0), arn: arn, hasDetails: false) }
@@ -75,7 +76,7 @@ struct RotationStatus: OutputStructure {
         SecretOutput(arn).write(to: &json)
         json.member("State", report.state)
         if report.isClusterPaused { json.member("ClusterPaused", true) }
-        ShownRotation(rotation).write(to: &json)
+        RotationSummary(rotation).write(to: &json)
         if let due = rotation.dueAt(secret: report.record.number) { json.member("NextTryDate", due) }
         if let run = rotation.run {
             json.member("VersionId", run.token.rawValue)
@@ -99,28 +100,28 @@ struct RotationStatus: OutputStructure {
 }
 
 extension RotationReport {
-    /// Where the rotation stands, in one word.
+    /// The rotation's state as one word.
     package var state: String {
         if record.primaryRegion != nil { return "replica" }
         return switch rotation.run?.phase {
         case nil: rotation.settings?.isEnabled == true ? "idle" : "off"
         case .ready, .invoked: invocation?.claim == nil ? "waiting" : "running"
-        case .resting: "failing"
+        case .backingOff: "failing"
         case .paused: "paused"
         }
     }
 }
 
-extension ShownRotation {
-    /// The members of DescribeSecret and ListSecrets (behaviour 2.4).
+extension RotationSummary {
+    /// Writes the rotation members of DescribeSecret and ListSecrets (behaviour 2.4).
     package func write(to json: inout JSONWriter) {
-        // Functions refuse a secret that does not say so.
-        if settings == nil, isTested { json.member("RotationEnabled", true) }
+        // Rotation functions refuse a secret without `RotationEnabled`, so report it during a test.
+        if settings == nil, isTestInProgress { json.member("RotationEnabled", true) }
         guard let settings else { return }
         json.member("RotationEnabled", settings.isEnabled)
         json.member("RotationLambdaARN", settings.function)
         if let rules = settings.rules {
-            let days = rules.days.map(Int64.init) ?? settings.schedule?.daysApart(after: nextAt ?? Timestamp(millisecondsSince1970: 0))
+            let days = rules.days.map(Int64.init) ?? settings.schedule?.daysApart(after: nextRotationAt ?? Timestamp(millisecondsSince1970: 0))
             json.object("RotationRules") { json in
                 if let days { json.member("AutomaticallyAfterDays", days) }
                 if let duration = rules.duration { json.member("Duration", duration) }
@@ -128,6 +129,6 @@ extension ShownRotation {
             }
         }
         if let lastRotatedAt { json.member("LastRotatedDate", lastRotatedAt) }
-        if let nextAt { json.member("NextRotationDate", nextAt) }
+        if let nextRotationAt { json.member("NextRotationDate", nextRotationAt) }
     }
 }

@@ -2,17 +2,17 @@ package import API
 internal import Secrets
 
 extension Service {
-    /// The operations of Secrets Manager that are wholly about rotation.
+    /// The Secrets Manager operations that deal only with rotation.
     package static let rotationOperations: [any Operation.Type] = [RotateSecret.self, CancelRotateSecret.self]
 
-    /// What AWS has no calls for: the steps of a rotation as operators see them, and what runners ask. This is Rotation's part of the service
-    /// `conclave`.
+    /// Rotation's part of the service `conclave`: operations that AWS does not have, for operators who inspect rotation
+    /// steps and for runners.
     static let conclaveRotation = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."),
         operations: [
             ListRotations.self, DescribeRotation.self, RetryRotation.self, AbandonRotation.self, TestRotation.self, DescribeRotationSchedule.self,
             ListRunners.self, ReceiveInvocations.self, GetFunctionCode.self, CompleteInvocation.self,
         ],
-        writes: .behindBarrier, recorded: RecordedParameters("ClientRequestToken CodeSha256 FunctionName IsError MaxResults Runner SecretId"),
-        secretMembers: Shapes.secretMembers, components: secretComponents + [FunctionSessions.self, RunnerRegister.self])
+        writes: .afterBarrier, recorded: RecordedParameters("ClientRequestToken CodeSha256 FunctionName IsError MaxResults Runner SecretId"),
+        secretMembers: Shapes.secretMembers, components: secretComponents + [FunctionSessions.self, RunnerRegistry.self])
 }

@@ -5,9 +5,9 @@ internal import Encodings
 internal import JSON
 internal import NIOHTTP1
 
-/// `conclave function`: the short way to what `aws lambda` and `aws iam` do.
+/// `conclave function`: a shortcut for the equivalent `aws lambda` and `aws iam` commands.
 ///
-/// The executable makes the command of these and the runner's, which is a program of its own.
+/// The executable combines these subcommands with that of the runner, which is a separate program.
 package enum FunctionCommands {
     package static var all: [any ParsableCommand.Type] { [FunctionCreate.self, List.self, Delete.self] }
 
@@ -45,15 +45,15 @@ package enum FunctionCommands {
             let client = try await options.connect()
             let path = "/" + name.percentEncoded
             let view = FunctionView(try await client.lambda(.GET, path + "/configuration").accepted())
-            let users = force ? [] : try await client.rotations().filter { [view.arn, view.arn + ":$LATEST"].contains($0.function) }
-            if let user = users.first(where: { $0.state != "off" && $0.state != "paused" }) {
-                throw ClientFailure("'\(view.name)' rotates '\(user.name)': give that secret another function first, or say --force")
+            let rotations = force ? [] : try await client.rotations().filter { [view.arn, view.arn + ":$LATEST"].contains($0.function) }
+            if let rotation = rotations.first(where: { $0.state != "off" && $0.state != "paused" }) {
+                throw ClientFailure("'\(view.name)' rotates '\(rotation.name)': give that secret another function first, or say --force")
             }
             try await client.lambda(.DELETE, path).accepted()
             let role = RotationRole(function: view.name, client: client)
-            if role.has(arn: view.role) { try await role.remove() }
-            for user in users where user.state == "paused" {
-                FileHandles.say("The paused rotation of '\(user.name)' needs this function: create it again to resume, or abandon that rotation.")
+            if role.matches(arn: view.role) { try await role.remove() }
+            for rotation in rotations where rotation.state == "paused" {
+                FileHandles.printToStandardError("The paused rotation of '\(rotation.name)' needs this function: create it again to resume, or abandon that rotation.")
             }
             options.show(view, "Deleted \(view.arn).\n")
         }

@@ -6,7 +6,7 @@ internal import FoundationEssentials
 internal import JSON
 internal import NIOHTTP1
 
-/// `conclave function create`: a function, its role, and the permission for Secrets Manager to invoke it.
+/// `conclave function create`: creates a function, its role, and the permission for Secrets Manager to invoke it.
 struct FunctionCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "create", abstract: "Create a function with a role that may rotate the given secrets, and print its ARN.",
@@ -57,27 +57,27 @@ struct FunctionCreate: AsyncParsableCommand {
             try existing.accepted()
             throw ClientFailure("the function '\(name)' exists: choose another name, or change it with 'aws lambda update-function-configuration'")
         }
-        let own = RotationRole(function: name, client: client)
+        let generatedRole = RotationRole(function: name, client: client)
         do {
-            let role = if let role { role } else { try await own.make(rotating: secret, reading: readSecret) }
-            let view = FunctionView(try await client.lambda(.POST, body: request(role: role, code: code)).accepted())
-            try await permit(path, client)
+            let role = if let role { role } else { try await generatedRole.create(rotating: secret, reading: readSecret) }
+            let view = FunctionView(try await client.lambda(.POST, body: requestBody(role: role, code: code)).accepted())
+            try await addInvokePermission(path, client)
             options.show(view, view.arn + "\n")
         } catch {
-            // The first error is the one to tell.
-            if role == nil, (try? await client.lambda(.GET, path + "/configuration"))?.status == 404 { try? await own.remove() }
+            // Ignore cleanup errors, and report the original error.
+            if role == nil, (try? await client.lambda(.GET, path + "/configuration"))?.status == 404 { try? await generatedRole.remove() }
             throw error
         }
     }
 
-    private func permit(_ path: String, _ client: CommandClient) async throws {
+    private func addInvokePermission(_ path: String, _ client: CommandClient) async throws {
         let permission = #"{"StatementId":"rotation","Action":"lambda:InvokeFunction","Principal":"secretsmanager.amazonaws.com"}"#
         let answer = try await client.lambda(.POST, path + "/policy", body: permission)
         if answer.status != 201 { _ = try? await client.lambda(.DELETE, path) }
         try answer.accepted()
     }
 
-    private func request(role: String, code: String?) -> String {
+    private func requestBody(role: String, code: String?) -> String {
         let variables = env.map { (String($0.prefix { $0 != "=" }), String($0.drop { $0 != "=" }.dropFirst())) }
         return JSONWriter.text { json in
             json.member("FunctionName", name)
@@ -91,11 +91,11 @@ struct FunctionCreate: AsyncParsableCommand {
         }
     }
 
-    /// - Parameter file: A path, also as the AWS CLI writes it.
+    /// - Parameter file: A path, optionally with the AWS CLI's `fileb://` prefix.
     private static func base64(of file: String) throws(CommandFailure) -> String {
         let path = String(file.trimmingPrefix("fileb://"))
         guard let zip = try? Data(contentsOf: URL(filePath: path), options: .mappedIfSafe) else {
-            throw CommandFailure(description: "'\(path)' is no file that you may read")
+            throw CommandFailure(description: "'\(path)' is not a readable file")
         }
         guard zip.count < 50 << 20 else { throw CommandFailure(description: "'\(path)' is larger than 50 MiB") }
         return zip.base64EncodedString()

@@ -4,7 +4,7 @@ internal import CommandLine
 internal import JSON
 internal import Operator
 
-/// `conclave rotation`: what AWS does not show of rotations.
+/// `conclave rotation`: shows and controls details of rotations that AWS's API does not expose.
 struct RotationCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rotation", abstract: "Show, retry, abandon and check rotations, and resume them after a restore.",
@@ -15,7 +15,7 @@ struct RotationCommands: AsyncParsableCommand {
         var secret: String
         @OptionGroup var options: ClientOptions
 
-        /// Calls an operation, if there is one, and shows how the rotation stands then.
+        /// Calls `operation`, if given, and then prints the rotation's status.
         func show(after operation: String? = nil) async throws {
             let client = try await options.connect()
             if let operation { _ = try await client.call(operation, ["SecretId": secret]) }
@@ -84,7 +84,8 @@ struct RotationCommands: AsyncParsableCommand {
                 Example:
                   conclave rotation check shop/db
                 """)
-        private static let patience = Swift.Duration.seconds(20)
+        /// How long the test may wait for a runner to claim it.
+        private static let claimTimeout = Swift.Duration.seconds(20)
 
         @Option(help: "Name or ARN of the function. (default: the one that rotates the secret)")
         var function: String?
@@ -96,21 +97,21 @@ struct RotationCommands: AsyncParsableCommand {
             let version = try await client.call("TestRotation", members)["VersionId"]?.text
             var start = ContinuousClock.now
             var view = try await target.view(client)
-            func newest() -> RotationView.Event? { view.events.last { $0.versionId == version && $0.isOfTest } }
-            while view.checking != nil || newest()?.kind == "testStarted" {
+            func latestTestEvent() -> RotationView.Event? { view.events.last { $0.versionId == version && $0.isTestEvent } }
+            while view.checking != nil || latestTestEvent()?.kind == "testStarted" {
                 if view.state != "waiting" { start = .now }
-                guard .now - start < Self.patience else {
+                guard .now - start < Self.claimTimeout else {
                     throw ClientFailure("no runner has fetched the test: start 'conclave function runner' with a key of this account")
                 }
                 try await Task.sleep(for: .milliseconds(200))
                 view = try await target.view(client)
             }
-            guard let end = newest() else { throw ClientFailure("the test is gone; check again") }
-            target.options.show(end, end.words + "\n")
+            guard let lastEvent = latestTestEvent() else { throw ClientFailure("the test is gone; check again") }
+            target.options.show(lastEvent, lastEvent.summary + "\n")
             if view.versionId == version, view.state != "paused", target.options.format == .text {
                 FileHandles.print("The rotation is unfinished; 'conclave rotation retry' retries it now.\n")
             }
-            if end.kind != "testSucceeded" { throw ExitCode.failure }
+            if lastEvent.kind != "testSucceeded" { throw ExitCode.failure }
         }
     }
 }

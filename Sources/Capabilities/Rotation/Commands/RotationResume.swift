@@ -9,7 +9,7 @@ internal import Processes
 internal import State
 
 extension RotationCommands {
-    /// For all accounts at once, so it is the operator's, and no call of the API.
+    /// Resumes rotations for all accounts at once, which is why it is an operator command and not an API call.
     struct Resume: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "resume", abstract: "Let a restored cluster rotate secrets, run functions and carry out scheduled deletions again.",
@@ -24,10 +24,10 @@ extension RotationCommands {
         @OptionGroup var node: RunningNode
 
         func run() async throws {
-            let json = try node.ask(RotationRequest.resumeRotations)
+            let json = try node.sendRequest(RotationRequest.resumeRotations)
             // A node of release 0.9.0 answers without a body.
             guard let resumed = try? JSONText.value(RotationRequest.Resumed.self, from: json), let end = resumed.deletedAt else {
-                return node.done("Rotations are resumed.")
+                return node.printSuccess("Rotations are resumed.")
             }
             if node.format == .json { return FileHandles.print(JSONText.line(resumed)) }
             FileHandles.print(
@@ -41,19 +41,19 @@ extension RotationCommands {
     }
 }
 
-/// What `conclave rotation resume` asks of a running node.
+/// The request that `conclave rotation resume` sends to a running node.
 enum RotationRequest: AdminRequest {
     case resumeRotations
 
     struct Resumed: Codable {
         var done = true
         let overdue: [OverdueDeletion]
-        /// Nil if nothing is overdue.
+        /// When the overdue resources will be deleted; nil if nothing is overdue.
         let deletedAt: String?
     }
 
     static var envelope: String? { nil }
-    var patienceSeconds: Int { 60 }
+    var timeoutSeconds: Int { 60 }
     var auditFields: AuditFields? { AuditFields(.write, "ResumeRotations") }
 
     func answer(on node: NodeContext) async throws -> AdminHandler.Answer {
@@ -67,7 +67,7 @@ enum RotationRequest: AdminRequest {
         guard outcome == .done else { return AdminHandler.Answer(error: "rotations cannot be resumed: \(outcome)") }
         try await member.catchUp()
         let hold = try store.deletionHold(at: member.handle.now)
-        let overdue = try await blocking { try hold.map { try store.deletions(heldBy: $0) } ?? [] }
+        let overdue = try await runBlocking { try hold.map { try store.deletions(heldBy: $0) } ?? [] }
         let end = overdue.isEmpty ? nil : hold?.endsAt.map { UTCTime(millisecondsSince1970: $0.millisecondsSince1970).text.prefix(19) + "Z" }
         return AdminHandler.Answer(json: Resumed(overdue: overdue, deletedAt: end.map { String($0) }))
     }

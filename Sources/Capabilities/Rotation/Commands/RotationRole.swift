@@ -1,29 +1,32 @@
 internal import AWSClient
 internal import JSON
 
-/// The role that `conclave function create` makes for a function. Its path tells it from roles that others made.
+/// The role that `conclave function create` creates for a function. Its IAM path distinguishes it from roles created by
+/// others.
 struct RotationRole {
     private static let path = "/conclave-functions/"
     private static let policyName = "rotation"
-    private static let trust = """
+    private static let trustPolicy = """
         {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"sts:AssumeRole","Principal":{"Service":"lambda.amazonaws.com"}}]}
         """
 
     let function: String
     let client: CommandClient
 
-    /// Regions may share their roles, and have functions of the same name.
+    /// Includes the region, because regions may share their roles and have functions with the same name.
     private var name: String { "\(function)@\(client.region)" }
 
-    func has(arn: String) -> Bool { arn.hasSuffix(":role" + Self.path + name) }
+    func matches(arn: String) -> Bool { arn.hasSuffix(":role" + Self.path + name) }
 
-    /// - Returns: Its ARN.
-    func make(rotating: [String], reading: [String]) async throws -> String {
-        // One that is there was left by a command that broke off.
+    /// Creates or updates the role and its policy.
+    ///
+    /// - Returns: The role's ARN.
+    func create(rotating: [String], reading: [String]) async throws -> String {
+        // An existing role is left over from an interrupted command, and is reused.
         try await client.iam(
-            "CreateRole", ["RoleName": name, "Path": Self.path, "AssumeRolePolicyDocument": Self.trust], unless: "EntityAlreadyExists")
+            "CreateRole", ["RoleName": name, "Path": Self.path, "AssumeRolePolicyDocument": Self.trustPolicy], unless: "EntityAlreadyExists")
         guard let arn = try await arn() else { throw ClientFailure("another role is called '\(name)': choose another name, or give --role") }
-        try await client.iam("UpdateAssumeRolePolicy", ["RoleName": name, "PolicyDocument": Self.trust])
+        try await client.iam("UpdateAssumeRolePolicy", ["RoleName": name, "PolicyDocument": Self.trustPolicy])
         let fields = arn.split(separator: ":")
         let prefix = "arn:\(fields[1]):secretsmanager:\(client.region):\(fields[3]):secret:"
         func resources(_ names: [String]) -> [String] { names.map { $0.hasPrefix("arn:") ? $0 : prefix + $0 + "-??????" } }
@@ -43,13 +46,14 @@ struct RotationRole {
         try await client.iam("DeleteRole", ["RoleName": name])
     }
 
-    /// Nil unless it is there, and ours.
+    /// Returns the role's ARN, or nil unless the role exists and was created by this command.
     private func arn() async throws -> String? {
         let found = try await client.iam("GetRole", ["RoleName": name], unless: "NoSuchEntity").text("Arn")
-        return found.flatMap { has(arn: $0) && $0.split(separator: ":").count == 5 ? $0 : nil }
+        return found.flatMap { matches(arn: $0) && $0.split(separator: ":").count == 5 ? $0 : nil }
     }
 
-    /// A role may use KMS keys for the secrets that it may use.
+    /// Builds the role's policy. KMS keys are allowed only through Secrets Manager, and so only for the secrets that
+    /// the role may use.
     private func policy(_ grants: [(service: String, actions: [String], resources: [String])]) -> String {
         JSONWriter.text { json in
             json.member("Version", "2012-10-17")

@@ -2,7 +2,7 @@ internal import AWSClient
 internal import CommandLine
 internal import JSON
 
-/// Where the rotation of a secret stands, as `conclave rotation` prints it.
+/// The status of a secret's rotation, as `conclave rotation` prints it.
 struct RotationView: Encodable {
     struct Event: Encodable {
         let time: String
@@ -11,9 +11,9 @@ struct RotationView: Encodable {
         let versionId: String
         let detail: String
 
-        var isOfTest: Bool { kind.hasPrefix("test") }
+        var isTestEvent: Bool { kind.hasPrefix("test") }
 
-        var words: String {
+        var summary: String {
             let what =
                 switch kind {
                 case "stepDone": "\(step) done"
@@ -39,7 +39,7 @@ struct RotationView: Encodable {
     let events: [Event]
     /// Nil unless all rotations are paused after a restore.
     let clusterPaused: Bool?
-    /// Nil unless a check waits or runs beside a rotation that has failed.
+    /// Nil unless a check is pending or running alongside a failed rotation.
     let checking: Bool?
 
     init(_ json: JSONValue) {
@@ -55,20 +55,20 @@ struct RotationView: Encodable {
             func text(_ name: String) -> String { event[name]?.text ?? "" }
             return Event(time: event.time("Date") ?? "", kind: text("Kind"), step: text("Step"), versionId: text("VersionId"), detail: text("Detail"))
         }
-        // A check beside a rotation neither ends its error nor replaces it.
+        // A check that runs alongside a rotation neither clears nor replaces the rotation's error.
         let rotations = Set(events.filter { $0.kind.hasPrefix("step") }.map(\.versionId))
         lastError =
-            events.reversed().filter { !$0.isOfTest || !rotations.contains($0.versionId) }
-            .prefix { $0.kind != "succeeded" && $0.kind != "testSucceeded" }.first { $0.kind.hasSuffix("Failed") }?.words
+            events.reversed().filter { !$0.isTestEvent || !rotations.contains($0.versionId) }
+            .prefix { $0.kind != "succeeded" && $0.kind != "testSucceeded" }.first { $0.kind.hasSuffix("Failed") }?.summary
     }
 
-    private var stateInWords: String {
+    private var stateDescription: String {
         let step = step ?? ""
         return switch state {
         case "waiting": "waiting: no runner has fetched \(step) yet"
         case "running": "running: \(step), on the runner '\(runner ?? "")'"
         case "failing": "failing: try \(failures) ended at \(step)"
-        case "paused": "paused: rotation was switched off at \(step); RotateSecret goes on with it"
+        case "paused": "paused: rotation was switched off at \(step); RotateSecret resumes it"
         case "replica": "replica: it is rotated in the region of its primary"
         default: state
         }
@@ -78,20 +78,20 @@ struct RotationView: Encodable {
 
     var text: String {
         let facts = [
-            ("state", stateInWords), ("function", function), ("schedule", schedule), ("last rotated", lastRotated), ("next try", nextTry),
+            ("state", stateDescription), ("function", function), ("schedule", schedule), ("last rotated", lastRotated), ("next try", nextTry),
             ("version", versionId), ("last error", lastError),
         ]
         let head = TextTable.text(["secret", name], facts.compactMap { label, value in value.map { [label, $0] } })
-        let log = events.isEmpty ? "" : "\n" + TextTable.text(["TIME", "VERSION", "WHAT"], events.map { [$0.time, $0.versionId, $0.words] })
+        let log = events.isEmpty ? "" : "\n" + TextTable.text(["TIME", "VERSION", "WHAT"], events.map { [$0.time, $0.versionId, $0.summary] })
         return head + log + pauseNotice
     }
 
     private var colour: ColouredText.Colour? {
-        // A failing rotation waits or runs during each retry.
+        // Check `failures`, not the state: a failing rotation is `waiting` or `running` during each retry.
         if failures > 0, state != "paused" { return .bad }
         return switch state {
         case "idle", "running": .good
-        case "waiting", "paused": .doubtful
+        case "waiting", "paused": .warning
         default: nil
         }
     }

@@ -44,26 +44,26 @@ extension APIError {
     }
 }
 
-/// What operations do with functions, with AWS's errors.
+/// Helpers for the Lambda operations. They throw AWS's errors.
 extension Call {
-    /// Terraform adds the permissions of a function all at once.
+    /// Allows many retries, because Terraform adds all permissions of a function concurrently.
     private static let changeAttemptsMax = 20
 
-    /// What the call touches, if that is a function.
+    /// The ARN of the function that the call targets. Traps if the call's resource is not a function.
     var functionARN: FunctionARN {
         guard let function = resource.as(FunctionResource.self) else { preconditionFailure("the call touches the function that its input names") }
         return function.arn
     }
 
-    /// Proposes what is done whatever has become of the caller's rights, and waits for nothing. So it is no part of the call's record, which may be
-    /// on disk before this is in the log.
-    func tidyUp(_ command: FunctionCommand) {
-        var secrets = state
-        (secrets.permit, secrets.audit) = (nil, nil)
-        _ = secrets.propose(.function(command))
+    /// Proposes a cleanup command regardless of the caller's current permissions, and does not wait for it. The command
+    /// is left out of the call's audit record, which may reach the disk before the command is in the log.
+    func proposeCleanup(_ command: FunctionCommand) {
+        var cleanupState = state
+        (cleanupState.permit, cleanupState.audit) = (nil, nil)
+        _ = cleanupState.propose(.function(command))
     }
 
-    /// The function that the call touches, which must exist.
+    /// Reads the function that the call targets, and throws if it does not exist.
     func function() throws(APIError) -> Reply<LambdaFunction> {
         let arn = functionARN
         return try read { try $0.function(arn) }.map { function throws(APIError) in
@@ -72,11 +72,12 @@ extension Call {
         }
     }
 
-    /// Changes it; called again with the newer one if somebody else changed it meanwhile.
+    /// Updates the function with compare-and-swap. After a concurrent update, `change` is called again with the newer
+    /// function.
     ///
-    /// - Parameter revision: `RevisionId`.
+    /// - Parameter revision: The request's `RevisionId`.
     func changeFunction(
-        ifAt revision: String? = nil, left: Int = changeAttemptsMax, _ change: @escaping @Sendable (inout LambdaFunction) throws(APIError) -> Void
+        ifAt revision: String? = nil, attemptsLeft: Int = changeAttemptsMax, _ change: @escaping @Sendable (inout LambdaFunction) throws(APIError) -> Void
     ) throws(APIError) -> Reply<LambdaFunction> {
         try function().flatMap { old throws(APIError) in
             try old.check(revision: revision)
@@ -85,7 +86,7 @@ extension Call {
             new.revision = .random()
             let command = FunctionCommand.put(name: old.arn.key.name, known: old.revision, new.stored)
             return try Reply.result { () throws(APIError) in try propose(command) }.flatMap { [new] result throws(APIError) in
-                if case .failure(.functionChanged) = result, left > 1 { return try changeFunction(ifAt: revision, left: left - 1, change) }
+                if case .failure(.functionChanged) = result, attemptsLeft > 1 { return try changeFunction(ifAt: revision, attemptsLeft: attemptsLeft - 1, change) }
                 try result.get()
                 return .now(new)
             }
@@ -98,20 +99,20 @@ extension Call {
         }
     }
 
-    /// Proposes all of them at once.
+    /// Proposes all commands at once, and completes when all of them have been applied.
     func propose(_ commands: [FunctionCommand]) throws(APIError) -> Reply<Void> {
         var all = Reply.now(())
         for command in commands {
-            let one = try propose(command)
-            all = all.flatMap { _ in one }
+            let reply = try propose(command)
+            all = all.flatMap { _ in reply }
         }
         return all
     }
 }
 
 extension LambdaFunction {
-    func check(revision wanted: String?) throws(APIError) {
-        guard let wanted, wanted != revision.rawValue else { return }
+    func check(revision expected: String?) throws(APIError) {
+        guard let expected, expected != revision.rawValue else { return }
         throw APIError(
             .lambda(.preconditionFailed),
             "The Revision Id provided does not match the latest Revision Id. Call the GetFunction/GetAlias API to retrieve the latest Revision Id")

@@ -8,19 +8,19 @@ internal import Keyring
 internal import Policies
 internal import State
 
-/// The KMS key of a function (`KMSKeyArn`), and the function's environment variables under that key. From release 0.9 on.
+/// A function's KMS key (`KMSKeyArn`), and its environment variables encrypted under that key. Since release 0.9.
 ///
-/// As in AWS, callers need `kms:Encrypt` to set the variables and `kms:Decrypt` to see them. The function needs no right of its own, but a Deny for
-/// its role, or a key that is not enabled, keeps it from running.
+/// As in AWS, callers need `kms:Encrypt` to set the variables and `kms:Decrypt` to see them. The function needs no
+/// permission of its own, but it cannot run if its role is explicitly denied or the key is not enabled.
 struct EnvironmentKey: Codable, Sendable {
-    /// As the caller wrote it.
+    /// The key's ARN, as the caller specified it.
     let arn: String
     /// A `CiphertextBlob` of the variables as JSON. Nil if there are none.
     private let ciphertext: Data?
 
     init(_ arn: String, encrypting variables: [String: String], of function: FunctionARN, _ call: Call) throws(APIError) {
-        // Nodes of the release before would run the function without its variables.
-        guard try call.store.ask({ try $0.level() }) >= .v0_9 else {
+        // Nodes of the previous release would run the function without its variables.
+        guard try call.store.runQuery({ try $0.level() }) >= .v0_9 else {
             throw .invalidValue("A function can have a KMSKeyArn once the upgrade to release 0.9.0 is complete.")
         }
         guard arn.hasPrefix("arn:"), let name = try? call.keyName(arn), name.account == function.key.account else {
@@ -29,7 +29,7 @@ struct EnvironmentKey: Codable, Sendable {
         let material: KeyMaterial
         do throws(APIError) {
             let key = try call.key(named: arn, in: name.account)
-            material = try Self.recording(.encrypt, of: .key(key.id), for: function, call) { () throws(APIError) in
+            material = try Self.auditingKeyUse(.encrypt, of: .key(key.id), for: function, call) { () throws(APIError) in
                 try Self.require(.encrypt, on: key, alias: name.aliasName, for: function, call)
                 return try key.material()
             }
@@ -43,14 +43,14 @@ struct EnvironmentKey: Codable, Sendable {
         ciphertext = variables.isEmpty ? nil : Data(material.encrypt(plaintext, context: Self.context(of: function).texts))
     }
 
-    /// - Parameter isGranted: Whether the caller is the function itself, which only a Deny stops.
+    /// - Parameter isGranted: Whether the caller is the function itself, which only an explicit Deny stops.
     func variables(of function: FunctionARN, isGranted: Bool = false, _ call: Call) throws(APIError) -> [String: String] {
         guard let ciphertext else { return [:] }
         let blob = [UInt8](ciphertext)
         do throws(APIError) {
             guard let generation = KeyMaterial.reference(in: blob).flatMap({ KeyGeneration(reference: $0) }) else { throw .invalidCiphertext }
             let name = KeyName.key(generation.key)
-            let material = try Self.recording(.decrypt, of: name, for: function, call) { () throws(APIError) in
+            let material = try Self.auditingKeyUse(.decrypt, of: name, for: function, call) { () throws(APIError) in
                 guard let key = try call.services.keys.key(name) else { throw APIError(key: name.notFound(in: call.services.scope)) }
                 try Self.require(.decrypt, on: key, isGranted: isGranted, for: function, call)
                 return try key.material(generation)
@@ -68,11 +68,12 @@ struct EnvironmentKey: Codable, Sendable {
         EncryptionContext([Tag(key: TagKey("aws:lambda:FunctionArn"), value: function.description)])
     }
 
-    /// Puts the use of a key into the call's record, or that the use was refused: the call may succeed without the variables.
-    private static func recording(
+    /// Adds the use of a key, or its refusal, to the call's audit record. Refusals are recorded here because the call
+    /// may succeed without the variables.
+    private static func auditingKeyUse(
         _ action: Action, of key: KeyName, for function: FunctionARN, _ call: Call, _ use: () throws(APIError) -> KeyMaterial
     ) throws(APIError) -> KeyMaterial {
-        // A record's first resource is what the call is about.
+        // Add the function first, because a record's first resource is the subject of the call.
         call.state.audit?.add { $0.add(.resource, function.description) }
         call.record(key: key)
         do throws(APIError) {
@@ -88,8 +89,8 @@ struct EnvironmentKey: Codable, Sendable {
     private static func require(
         _ action: Action, on key: LoadedKey, alias: String? = nil, isGranted: Bool = false, for function: FunctionARN, _ call: Call
     ) throws(APIError) {
-        var check = try call.check(key, KeyUse(context: context(of: function), alias: alias))
-        check.assumed = [.other("kms:viaservice"): .text("lambda.\(call.services.scope.region).amazonaws.com"), .known(.viaAWSService): .flag(true)]
+        var check = try call.keyCheck(key, KeyUse(context: context(of: function), alias: alias))
+        check.conditionOverrides = [.other("kms:viaservice"): .text("lambda.\(call.services.scope.region).amazonaws.com"), .known(.viaAWSService): .flag(true)]
         let decision = try check.decide(action).decision
         if isGranted, case .implicitlyDenied = decision { return }
         if let refusal = decision.refusal(of: action, to: call.principal.arn, on: key.arn) { throw APIError(.accessDenied, refusal) }
@@ -107,9 +108,10 @@ extension LambdaFunction {
         return shown
     }
 
-    /// - Parameters:
-    ///   - variables: Nil keeps them.
-    ///   - keyARN: Nil keeps the key; an empty one removes it.
+    /// Sets the environment variables and their KMS key.
+    ///
+    /// - Parameter variables: Nil keeps the current variables.
+    /// - Parameter keyARN: Nil keeps the key; an empty string removes it.
     mutating func setEnvironment(_ variables: [String: String]?, keyARN: String?, _ call: Call) throws(APIError) {
         let oldARN = content.environmentKey?.arn ?? ""
         let newARN = keyARN ?? oldARN

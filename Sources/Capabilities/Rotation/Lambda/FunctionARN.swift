@@ -1,17 +1,18 @@
 internal import API
 package import State
 
-/// `arn:aws:lambda:REGION:ACCOUNT:function:NAME`, of this region.
+/// The ARN of a function in this region: `arn:aws:lambda:REGION:ACCOUNT:function:NAME`.
 package struct FunctionARN: CustomStringConvertible, Sendable {
     static let latest = "$LATEST"
-    static let namePattern = Pattern("[a-zA-Z0-9-_]+", of: CharacterSet128(CharacterSet128.alphanumerics + "-_"))
-    /// Of what may be asked for (Lambda API, `NamespacedFunctionName`), which is more than a function may be called.
+    static let namePattern = ShapePattern("[a-zA-Z0-9-_]+", of: CharacterSet128(CharacterSet128.alphanumerics + "-_"))
+    /// The characters allowed in a lookup (Lambda API, `NamespacedFunctionName`), a superset of those allowed in a
+    /// function's name.
     private static let characters = CharacterSet128(CharacterSet128.alphanumerics + "-_.$")
 
     package let key: FunctionKey
-    /// Functions have one version here, so any other than `$LATEST` names nothing.
+    /// Functions have only one version, so any qualifier other than `$LATEST` matches nothing.
     var qualifier: String?
-    /// Without the qualifier.
+    /// The ARN without the qualifier.
     package let description: String
 
     init(_ key: FunctionKey, in scope: ARNScope) {
@@ -19,7 +20,7 @@ package struct FunctionARN: CustomStringConvertible, Sendable {
         description = "arn:\(scope.partition):lambda:\(scope.region):\(key.account):function:\(key.name)"
     }
 
-    /// - Parameter account: With it the text may also be `NAME` or `ACCOUNT:function:NAME`.
+    /// - Parameter account: If given, `text` may also be `NAME` or `ACCOUNT:function:NAME`.
     package init?(_ text: String, of account: AccountID? = nil, in scope: ARNScope) {
         let head = ["arn", scope.partition, "lambda", scope.region]
         var fields = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)

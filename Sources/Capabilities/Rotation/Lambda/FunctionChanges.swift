@@ -2,10 +2,11 @@ internal import API
 internal import Policies
 
 private let architectures = StringListShape(count: 1...1, element: StringShape(oneOf: ["x86_64", "arm64"]))
-private let noVersions = APIError.invalidValue("Functions have one version here, $LATEST. Leave Publish out.")
+private let publishUnsupported = APIError.invalidValue("Functions have one version here, $LATEST. Leave Publish out.")
 
-/// `iam:PassedToService`, by which policies say what a role may be given to.
-private func passing(_ key: ConditionKey) -> ContextValue? { key == .other("iam:passedtoservice") ? .text(FunctionRole.service) : nil }
+/// Supplies the condition key `iam:PassedToService`, with which policies restrict the services that a role may be
+/// passed to.
+private func passedToServiceCondition(_ key: ConditionKey) -> ContextValue? { key == .other("iam:passedtoservice") ? .text(FunctionRole.service) : nil }
 
 /// CreateFunction (lambda-api.md 2.3).
 enum CreateFunction: FunctionOperation {
@@ -33,18 +34,18 @@ enum CreateFunction: FunctionOperation {
         }
     }
 
-    static func alsoNeeds(_ input: Input, _ call: Call) -> [Right] {
-        input.settings.rights + (input.tags.isEmpty ? [] : [Right("lambda:TagResource")])
+    static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] {
+        input.settings.rights + (input.tags.isEmpty ? [] : [RequiredPermission("lambda:TagResource")])
     }
 
-    static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { passing(key) ?? input.tags.condition(key) }
+    static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { passedToServiceCondition(key) ?? input.tags.condition(key) }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<LambdaFunction> {
         let arn = call.functionARN
         guard arn.qualifier == nil, StringShape(1...64, pattern: FunctionARN.namePattern).isSatisfied(by: arn.key.name) else {
             throw .invalidFunctionName(input.target.name)
         }
-        guard !input.publishes else { throw noVersions }
+        guard !input.publishes else { throw publishUnsupported }
         return try input.code.checked(call).flatMap { code throws(APIError) in try create(input, code, call) }.map { $0.shown(to: call) }
     }
 
@@ -56,9 +57,9 @@ enum CreateFunction: FunctionOperation {
             try input.settings.apply(to: &function, hasCode: input.code.zip != nil, call)
             try function.add(input.tags)
             if let architecture = input.architecture { function.content.architecture = architecture }
-            return try FunctionCode.upload(code, call) { [function] giveCode throws(APIError) in
+            return try FunctionCode.upload(code, call) { [function] attachCode throws(APIError) in
                 var function = function
-                giveCode(&function)
+                attachCode(&function)
                 return try call.propose(.put(name: arn.key.name, known: nil, function.stored)).map { [function] _ in function }
             }
         }
@@ -91,7 +92,7 @@ enum UpdateFunctionCode: FunctionOperation {
     }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<LambdaFunction> {
-        guard !input.publishes else { throw noVersions }
+        guard !input.publishes else { throw publishUnsupported }
         guard input.code.zip != nil else { throw .noCode }
         return try input.code.checked(call).flatMap { code throws(APIError) in try update(input, code, call) }.map { $0.shown(to: call) }
     }
@@ -100,9 +101,9 @@ enum UpdateFunctionCode: FunctionOperation {
         try call.function().flatMap { function throws(APIError) in
             try function.check(revision: input.revision)
             if input.isDryRun { return .now(function) }
-            return try FunctionCode.upload(code, call) { giveCode throws(APIError) in
+            return try FunctionCode.upload(code, call) { attachCode throws(APIError) in
                 try call.changeFunction(ifAt: input.revision) { function in
-                    giveCode(&function)
+                    attachCode(&function)
                     if let architecture = input.architecture { function.content.architecture = architecture }
                 }
             }
@@ -127,9 +128,9 @@ enum UpdateFunctionConfiguration: FunctionOperation {
         }
     }
 
-    static func alsoNeeds(_ input: Input, _ call: Call) -> [Right] { input.settings.rights }
+    static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] { input.settings.rights }
 
-    static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { passing(key) }
+    static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { passedToServiceCondition(key) }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<LambdaFunction> {
         try call.changeFunction(ifAt: input.revision) { function throws(APIError) in
@@ -138,7 +139,7 @@ enum UpdateFunctionConfiguration: FunctionOperation {
     }
 }
 
-/// DeleteFunction. Rotations that name it fail from then on, and say so.
+/// DeleteFunction. Rotations that use the function fail afterwards, with an error that says so.
 enum DeleteFunction: FunctionOperation {
     static let name = "DeleteFunction"
     static let route = RESTRoute("DELETE", "/2015-03-31/functions/{FunctionName}", status: 204)

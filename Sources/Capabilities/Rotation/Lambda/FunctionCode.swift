@@ -2,17 +2,18 @@ internal import API
 internal import Crypto
 internal import State
 
-/// A function's zip file on its way into the state. A node never unpacks it: runners do.
+/// A function's zip file, to be validated and stored in the replicated state. Nodes never unpack it; only runners do.
 struct FunctionCode: InputStructure {
-    /// AWS's.
+    /// AWS's size limit for a zip file.
     private static let byteCountMax = 50 << 20
-    /// Every node and every snapshot holds all code.
+    /// Limits the code per account, since every node and every snapshot holds all code.
     private static let accountByteCountMax = 1 << 30
     private static let functionsMax = 1_000
-    /// So many parts are proposed at once: other writes get their turn between them.
-    private static let partsAtOnce = 8
+    /// The number of parts proposed together. Other writes can run between two batches.
+    private static let partsPerBatch = 8
 
-    typealias Gift = @Sendable (inout LambdaFunction) -> Void
+    /// Points a function at the uploaded code.
+    typealias AttachCode = @Sendable (inout LambdaFunction) -> Void
 
     let zip: SecretBytes?
     private let hasKey: Bool
@@ -22,7 +23,7 @@ struct FunctionCode: InputStructure {
         hasKey = members.optional("SourceKMSKeyArn", StringShape())?.isEmpty == false
     }
 
-    /// A zip file that is decoded and looks like one; empty for a function without code.
+    /// A decoded zip file that passed the basic format check; empty for a function without code.
     struct Checked: Sendable {
         fileprivate let zip: ZipFile
         /// SHA-256, in base64.
@@ -51,48 +52,51 @@ struct FunctionCode: InputStructure {
         guard count > 0 else { throw .invalidValue("Uploaded file must be a non-empty zip") }
     }
 
-    /// By the record that ends a zip file: 22 bytes, before a comment of up to 65,535 (PKWARE's APPNOTE, 4.3.16).
+    /// Reads the entry count from the end-of-central-directory record: 22 bytes, followed by a comment of up to 65,535
+    /// bytes (PKWARE's APPNOTE, 4.3.16).
     private static func entryCount(_ zip: UnsafeRawBufferPointer) -> Int? {
         let start = zip.indices.dropLast(21).suffix(65_536).last { zip[$0...].starts(with: [0x50, 0x4B, 5, 6]) }
         return start.map { Int(zip[$0 + 10]) | Int(zip[$0 + 11]) << 8 }
     }
 
-    /// Stores the code of the function that the call touches, if the account has room for both.
+    /// Stores the code of the function that the call targets, if the account has room for both the function and the
+    /// code.
     ///
-    /// - Parameter store: Gets what gives a function that code, and stores the function. If that fails, the code goes again.
+    /// - Parameter store: Receives a closure that attaches the code to a function, and must store that function. If it
+    ///   fails, the uploaded code is dropped.
     static func upload(
-        _ code: Checked, _ call: Call, then store: @escaping @Sendable (@escaping Gift) throws(APIError) -> Reply<LambdaFunction>
+        _ code: Checked, _ call: Call, then store: @escaping @Sendable (@escaping AttachCode) throws(APIError) -> Reply<LambdaFunction>
     ) throws(APIError) -> Reply<LambdaFunction> {
         let key = call.functionARN.key
         let (zip, hash) = (code.zip, code.hash)
-        let partByteCount = Limits.functionPayloadBytesMax
-        return try call.readAtLength {
+        let partByteCount = StateLimits.functionPayloadBytesMax
+        return try call.readOffloaded {
             try $0.hasRoom(for: key, codeByteCount: zip.count, functionsMax: Self.functionsMax, codeByteCountMax: Self.accountByteCountMax)
         }.flatMap { hasRoom throws(APIError) in
             guard hasRoom else {
                 throw APIError(.lambda(.codeStorageExceeded), "An account may have 1000 functions with 1 GiB of code. Delete some.")
             }
             let id = CodeID(partCount: UInt16((zip.count + partByteCount - 1) / partByteCount), at: call.now)
-            let give: Gift = { function in
+            let attachCode: AttachCode = { function in
                 function.code = id.partCount > 0 ? id : nil
                 (function.content.codeByteCount, function.content.codeHash) = (Int64(zip.count), hash)
                 function.content.changedAt = call.millisecond
             }
             return try Reply<LambdaFunction>.result { () throws(APIError) in
-                try Self.put(zip, as: id, from: 0, call).flatMap { _ throws(APIError) in try store(give) }
+                try Self.put(zip, as: id, from: 0, call).flatMap { _ throws(APIError) in try store(attachCode) }
             }.map { result throws(APIError) in
-                if case .failure = result { call.tidyUp(.dropUpload(id)) }
+                if case .failure = result { call.proposeCleanup(.dropUpload(id)) }
                 return try result.get()
             }
         }
     }
 
     private static func put(_ zip: ZipFile, as id: CodeID, from first: UInt16, _ call: Call) throws(APIError) -> Reply<Void> {
-        let parts = (first..<id.partCount).prefix(partsAtOnce)
+        let parts = (first..<id.partCount).prefix(partsPerBatch)
         guard !parts.isEmpty else { return .now(()) }
         let commands = parts.map { part in
             let bytes = zip.withUnsafeBytes { zip in
-                let slice = zip.dropFirst(Int(part) * Limits.functionPayloadBytesMax).prefix(Limits.functionPayloadBytesMax)
+                let slice = zip.dropFirst(Int(part) * StateLimits.functionPayloadBytesMax).prefix(StateLimits.functionPayloadBytesMax)
                 return [UInt8](UnsafeRawBufferPointer(rebasing: slice))
             }
             return FunctionCommand.putCode(id, part: part, bytes)

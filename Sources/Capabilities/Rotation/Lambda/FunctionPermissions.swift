@@ -6,13 +6,14 @@ internal import State
 
 /// A statement of a function's policy (lambda-api.md 2.6).
 struct FunctionPermission: Codable, InputStructure {
-    static let id = StringShape(1...100, pattern: Pattern("([a-zA-Z0-9-_.]+)", of: CharacterSet128(CharacterSet128.alphanumerics + "-_.")))
+    static let id = StringShape(1...100, pattern: ShapePattern("([a-zA-Z0-9-_.]+)", of: CharacterSet128(CharacterSet128.alphanumerics + "-_.")))
 
     var id: String
     let action: String
     var principal: String
-    /// The unique id of the user or role that ``principal`` named, so that the grant is none for the next one of that name. Nil for other
-    /// principals, and in statements of releases before 0.9.0, which go by the ARN.
+    /// The unique ID of the user or role that ``principal`` named, so that a later user or role with the same name does
+    /// not inherit the grant. Nil for other principals, and in statements from releases before 0.9.0, which match by
+    /// ARN.
     var principalID: String?
     let sourceARN: String?
     let sourceAccount: String?
@@ -27,7 +28,7 @@ struct FunctionPermission: Codable, InputStructure {
         organization = members.optional("PrincipalOrgID", StringShape(12...34))
     }
 
-    /// Nothing is a list: Terraform could not read one.
+    /// Writes single values and never lists, which Terraform could not read.
     func write(on function: FunctionARN, to json: inout JSONWriter) {
         json.member("Sid", id)
         json.member("Effect", "Allow")
@@ -56,24 +57,24 @@ extension LambdaFunction {
         }
     }
 
-    /// Nil if there is none, or it has no meaning.
+    /// The parsed resource policy; nil if there are no statements or they do not parse.
     package var policy: Policy? {
         guard !content.permissions.isEmpty else { return nil }
-        return try? Policy(stored: decidingText, for: .resource)
+        return try? Policy(stored: authorizationPolicyText, for: .resource)
     }
 
-    /// The policy with unique ids in the place of users and roles.
-    private var decidingText: String {
+    /// The policy text used for authorization, with unique IDs in place of user and role ARNs.
+    private var authorizationPolicyText: String {
         var function = self
         for (index, permission) in content.permissions.enumerated() {
-            // Lambda takes ids of statements that no other policy may have.
+            // Renumber the statements, since Lambda accepts statement IDs that other policies do not allow.
             function.content.permissions[index].id = "\(index)"
             function.content.permissions[index].principal = permission.principalID ?? permission.principal
         }
         return function.policyText
     }
 
-    /// The policy with the present ARNs of its users and roles. Of one who is gone the unique id is left.
+    /// The policy text with the current ARNs of its users and roles. A deleted principal is shown by its unique ID.
     fileprivate func shownPolicy(_ directory: IdentityDirectory) throws(APIError) -> String {
         var function = self
         for (index, permission) in content.permissions.enumerated() {
@@ -83,10 +84,10 @@ extension LambdaFunction {
         return function.policyText
     }
 
-    /// Whether Secrets Manager may invoke it for that secret.
-    func mayRotate(_ secret: SecretARN) -> Bool {
+    /// Whether Secrets Manager may invoke this function to rotate `secret`.
+    func canRotate(_ secret: SecretARN) -> Bool {
         guard secret.account == arn.key.account, let policy else { return false }
-        return policy.lets("secretsmanager.amazonaws.com", Invoke.right, on: arn.description, for: secret.description)
+        return policy.allowsService("secretsmanager.amazonaws.com", Invoke.right, on: arn.description, for: secret.description)
     }
 }
 
@@ -99,11 +100,12 @@ enum AddPermission: FunctionOperation {
         let target: FunctionTarget
         let permission: FunctionPermission
         let revision: String?
-        /// A member that narrows the permission to callers that do not exist here. Without it the permission would be wider than was asked for.
-        let unsupported: String?
+        /// The name of a member that restricts the permission to a kind of caller that this server does not have.
+        /// Ignoring the member would grant more than was requested.
+        let unsupportedMember: String?
 
         init(reading members: inout Members) {
-            unsupported = ["EventSourceToken", "FunctionUrlAuthType", "InvokedViaFunctionUrl"].first { members.isPresent($0) }
+            unsupportedMember = ["EventSourceToken", "FunctionUrlAuthType", "InvokedViaFunctionUrl"].first { members.isPresent($0) }
             target = FunctionTarget(reading: &members)
             permission = FunctionPermission(reading: &members)
             revision = members.optional("RevisionId", StringShape())
@@ -115,7 +117,7 @@ enum AddPermission: FunctionOperation {
     }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        if let name = input.unsupported { throw .invalidValue("\(name) is not supported: there are no function URLs or Alexa events. Leave it out.") }
+        if let name = input.unsupportedMember { throw .invalidValue("\(name) is not supported: there are no function URLs or Alexa events. Leave it out.") }
         var given = input.permission
         if let account = AccountID(given.principal) { given.principal = "arn:\(call.services.scope.partition):iam::\(account):root" }
         let permission = given
@@ -128,7 +130,7 @@ enum AddPermission: FunctionOperation {
 
     private static let invalidPrincipal = APIError.invalidValue("The provided principal was invalid. Please check the principal and try again.")
 
-    /// - Returns: Nil for what is no user or role.
+    /// - Returns: Nil if the principal is not a user or role.
     private static func uniqueID(of principal: String, _ directory: IdentityDirectory) throws(APIError) -> String? {
         guard principal.split(separator: ":").last.map({ $0.hasPrefix("user/") || $0.hasPrefix("role/") }) == true else { return nil }
         do throws(APIError) { return try directory.id(ofPrincipal: principal) } catch {
@@ -154,7 +156,7 @@ enum AddPermission: FunctionOperation {
         guard function.content.permissions.count <= countMax else {
             throw APIError(.lambda(.policyLengthExceeded), "The policy would have more than \(countMax) statements. Remove a permission first.")
         }
-        // A new statement is read more strictly than those that are stored.
+        // Validate the new statement on its own, since new statements are parsed more strictly than stored ones.
         var alone = function
         alone.content.permissions = [permission]
         alone.content.permissions[0].id = "0"

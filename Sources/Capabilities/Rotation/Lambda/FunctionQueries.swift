@@ -2,7 +2,7 @@ internal import API
 internal import JSON
 internal import State
 
-/// An operation that shows something of one function (lambda-api.md 2.5).
+/// A read-only operation on one function (lambda-api.md 2.5).
 protocol FunctionQuery: FunctionOperation where Input == FunctionTarget, Output == PlainOutput {
     static func write(_ function: LambdaFunction, to json: inout JSONWriter)
 }
@@ -44,7 +44,7 @@ enum ListVersionsByFunction: FunctionQuery {
     }
 }
 
-/// No function has one, and Terraform asks.
+/// Always empty, since code signing is not supported. Exists because Terraform calls it.
 enum GetFunctionCodeSigningConfig: FunctionQuery {
     static let name = "GetFunctionCodeSigningConfig"
     static let route = RESTRoute("GET", "/2020-06-30/functions/{FunctionName}/code-signing-config")
@@ -52,7 +52,7 @@ enum GetFunctionCodeSigningConfig: FunctionQuery {
     static func write(_ function: LambdaFunction, to json: inout JSONWriter) {}
 }
 
-/// Nothing is reserved for any function.
+/// Always empty, since no function has reserved concurrency.
 enum GetFunctionConcurrency: FunctionQuery {
     static let name = "GetFunctionConcurrency"
     static let route = RESTRoute("GET", "/2019-09-30/functions/{FunctionName}/concurrency")
@@ -68,7 +68,7 @@ enum ListFunctions: RESTOperation {
     private static let pageMax = 50
 
     struct Input: InputStructure {
-        /// The last name of the page before.
+        /// The name of the last function on the previous page.
         let marker: String
         let maxItems: String?
 
@@ -78,10 +78,10 @@ enum ListFunctions: RESTOperation {
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        guard let wanted = Int(input.maxItems ?? "\(pageMax)"), wanted > 0 else { throw .invalidValue("MaxItems must be a number from 1 on.") }
+        guard let requested = Int(input.maxItems ?? "\(pageMax)"), requested > 0 else { throw .invalidValue("MaxItems must be a number from 1 on.") }
         guard input.marker.utf8.count <= 64 else { throw .invalidValue("The Marker is not one that ListFunctions gave.") }
-        let count = min(wanted, pageMax)
-        return try call.readAtLength { store in
+        let count = min(requested, pageMax)
+        return try call.readOffloaded { store in
             let found = try store.functions(of: call.account, after: input.marker, limit: count + 1)
             let page = try found.prefix(count).map { try LambdaFunction($0, of: call.account, in: store.scope).shown(to: call) }
             return PlainOutput { json in

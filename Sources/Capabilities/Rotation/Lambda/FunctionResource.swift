@@ -4,24 +4,24 @@ internal import AuditRecords
 internal import Policies
 internal import State
 
-/// A function, as what a call touches. Its policy and its tags are looked up for each decision.
+/// A function as the resource of a call. Its policy and tags are looked up for each authorization decision.
 final class FunctionResource: CapabilityResource {
     let arn: FunctionARN
 
     fileprivate init(_ arn: FunctionARN) { self.arn = arn }
 
-    /// The policy of a function only grants.
-    func limitsRoot(_ call: Call) -> Bool { false }
+    /// A function's policy can only grant access, so it never restricts the root.
+    func canRestrictRoot(_ call: Call) -> Bool { false }
 
-    func authorize(_ claim: Claim, _ rights: CallerRights, _ call: Call) throws(APIError) -> Reply<Call> {
+    func authorize(_ claim: AccessRequirement, _ rights: CallerRights, _ call: Call) throws(APIError) -> Reply<Call> {
         try claim.require(of: rights, call)
         return .now(call)
     }
 
     func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError) -> ResourceDescription {
-        let function = try call.store.ask { try $0.function(arn) }
+        let function = try call.store.runQuery { try $0.function(arn) }
         return ResourceDescription(
-            name: ResourceName(arn: arn.description), shown: arn.description, policy: function?.policy,
+            name: ResourceName(arn: arn.description), displayName: arn.description, policy: function?.policy,
             conditions: { key in input(key) ?? function?.condition(key) })
     }
 

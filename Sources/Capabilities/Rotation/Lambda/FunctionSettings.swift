@@ -3,21 +3,22 @@ internal import AWSClient
 internal import JSON
 internal import State
 
-/// The members that CreateFunction and UpdateFunctionConfiguration share (lambda-api.md 2.3). Nil for what stays as it is.
+/// The members that CreateFunction and UpdateFunctionConfiguration share (lambda-api.md 2.3). A nil member leaves the
+/// setting unchanged.
 struct FunctionSettings: InputStructure {
     private static let environmentByteCountMax = 4_096
-    private static let reserved: Set<String> = [
+    private static let reservedVariables: Set<String> = [
         "AWS_ACCESS_KEY", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_REGION", "AWS_DEFAULT_REGION", "AWS_EXECUTION_ENV",
         "AWS_LAMBDA_RUNTIME_API", "AWS_LAMBDA_FUNCTION_NAME", "AWS_LAMBDA_FUNCTION_VERSION", "AWS_LAMBDA_FUNCTION_MEMORY_SIZE",
         "AWS_LAMBDA_LOG_GROUP_NAME", "AWS_LAMBDA_LOG_STREAM_NAME", "AWS_LAMBDA_INITIALIZATION_TYPE", "AWS_LAMBDA_MAX_CONCURRENCY",
         "LAMBDA_TASK_ROOT", "LAMBDA_RUNTIME_DIR",
     ]
     private static let runtimes = (9...14).map { "python3.\($0)" } + ["provided", "provided.al2", "provided.al2023"]
-    private static let handler = StringShape(1...128, pattern: Pattern(#"[^\s]+"#) { $0.allSatisfy { $0 > 0x20 } })
+    private static let handler = StringShape(1...128, pattern: ShapePattern(#"[^\s]+"#) { $0.allSatisfy { $0 > 0x20 } })
 
     private struct Environment: InputStructure {
         private static let characters = CharacterSet128(CharacterSet128.alphanumerics + "_")
-        private static let name = Pattern("[a-zA-Z]([a-zA-Z0-9_])+") { bytes in
+        private static let name = ShapePattern("[a-zA-Z]([a-zA-Z0-9_])+") { bytes in
             bytes.count > 1 && bytes.allSatisfy(characters.contains) && Character(Unicode.Scalar(bytes[0])).isLetter
         }
 
@@ -58,12 +59,12 @@ struct FunctionSettings: InputStructure {
         hasCodeSigning = members.optional("CodeSigningConfigArn", StringShape())?.isEmpty == false
     }
 
-    /// Whoever gives a function a role can do what the role can.
-    var rights: [Right] { [Right("iam:PassRole", on: role)].compactMap { $0 } }
+    /// Setting a role requires `iam:PassRole`, since the caller can then act with that role's permissions.
+    var rights: [RequiredPermission] { [RequiredPermission("iam:PassRole", on: role)].compactMap { $0 } }
 
     func apply(to function: inout LambdaFunction, hasCode: Bool, _ call: Call) throws(APIError) {
         guard !hasLayers else { throw .invalidValue("This server has no layers. Put their files into the function's zip file.") }
-        // To ignore it would tell the caller that only signed code runs.
+        // Ignoring the setting would let the caller believe that only signed code runs.
         guard !hasCodeSigning else { throw .invalidValue("This server checks no signatures of code. Leave CodeSigningConfigArn out.") }
         try inert.checkSize()
         var content = function.content
@@ -73,8 +74,8 @@ struct FunctionSettings: InputStructure {
         content.description = description ?? content.description
         content.timeoutSeconds = timeout ?? content.timeoutSeconds
         content.memoryMegabytes = memory ?? content.memoryMegabytes
-        // A node of the release before would erase them with its next change of the function.
-        if try call.store.ask({ try $0.level() }) >= .v0_9 { content.inertSettings = inert.completed(by: content.inertSettings) }
+        // A node of the previous release would erase these settings the next time it changed the function.
+        if try call.store.runQuery({ try $0.level() }) >= .v0_9 { content.inertSettings = inert.merged(with: content.inertSettings) }
         content.changedAt = call.millisecond
         if isImage, content.runtime.isEmpty { throw .noCode }
         try Self.checkKind(of: content, hasCode: hasCode)
@@ -103,11 +104,11 @@ struct FunctionSettings: InputStructure {
 
     private static func check(_ environment: [String: String]) throws(APIError) {
         let start = "Lambda was unable to configure your environment variables because the environment variables you have provided"
-        let taken = reserved.intersection(environment.keys).sorted()
-        guard taken.isEmpty else {
+        let reservedKeys = reservedVariables.intersection(environment.keys).sorted()
+        guard reservedKeys.isEmpty else {
             throw .invalidValue(
                 "\(start) contains reserved keys that are currently not supported for modification. Reserved keys used in this request: "
-                    + taken.joined(separator: ", "))
+                    + reservedKeys.joined(separator: ", "))
         }
         guard environment.reduce(0, { $0 + $1.key.utf8.count + $1.value.utf8.count }) <= environmentByteCountMax else {
             throw .invalidValue("\(start) exceeded the 4KB limit.")
@@ -116,7 +117,7 @@ struct FunctionSettings: InputStructure {
     }
 }
 
-/// An object of texts.
+/// A JSON object whose values are strings.
 struct StringMapShape: Shape {
     let key: StringShape
     let value: StringShape
@@ -134,7 +135,7 @@ struct StringMapShape: Shape {
         for member in members.prefix(count?.upperBound ?? .max) {
             _ = key.read(.string(member.name), at: path, &problems)
             let text = value.read(member.value, at: path, &problems)
-            // Hashing normalizes a name, which is slow for long ones outside ASCII.
+            // Insert only valid keys: hashing normalizes a string, which is slow for long non-ASCII ones.
             if key.isSatisfied(by: member.name) { texts[member.name] = text }
         }
         return texts

@@ -53,8 +53,8 @@ enum UntagFunction: FunctionOperation {
 extension LambdaFunction {
     mutating func add(_ tags: [String: String]) throws(APIError) {
         content.tags.merge(tags) { $1 }
-        guard content.tags.count <= Limits.tagsPerSecretMax else { throw .invalidValue("Number of tags exceeds resource tag limit.") }
-        // Policies could not tell them apart.
+        guard content.tags.count <= StateLimits.tagsPerSecretMax else { throw .invalidValue("Number of tags exceeds resource tag limit.") }
+        // Policies match tag keys case-insensitively, and could not tell such keys apart.
         guard Set(content.tags.keys.map { $0.lowercased() }).count == content.tags.count else {
             throw .invalidValue("Two tag keys differ only in the case of their letters.")
         }
@@ -62,10 +62,10 @@ extension LambdaFunction {
 }
 
 extension [String: String] {
-    /// - Parameter name: In lower case.
+    /// - Parameter name: The tag key in lower case.
     func value(ofTag name: String) -> ContextValue? { first { $0.key.lowercased() == name }.map { .text($0.value) } }
 
-    /// What policies may ask about the tags that a request brings.
+    /// Supplies the policy condition keys for the tags in a request.
     func condition(_ key: ConditionKey) -> ContextValue? {
         if case .requestTag(let name) = key { return value(ofTag: name) }
         return key == .known(.tagKeys) && !isEmpty ? .texts(keys.sorted()) : nil

@@ -1,15 +1,17 @@
 internal import API
 internal import JSON
 
-/// The settings of a function that concern AWS's infrastructure: network, file systems, tracing, logs and the like. They have no effect here. They
-/// are stored and returned, so that Terraform finds what it has applied. From release 0.9 on.
+/// The function settings that concern AWS's infrastructure, such as network, file systems, tracing and logs. They have
+/// no effect here, but are stored and returned so that Terraform sees no drift. Since release 0.9.
 ///
-/// Nil stands for AWS's default; in a request, for what stays as it is. Part of a function's row, so a later release may only add optional members.
+/// Nil means AWS's default or, in a request, no change. These settings are part of a function's stored row, so a later
+/// release may only add optional members.
 struct InertSettings: Codable, InputStructure {
-    /// AWS's patterns are not checked: a stack that is applied here has no real subnets, queues or file systems to name.
+    /// AWS's patterns are not checked, because a stack that is applied here has no real subnets, queues or file systems
+    /// to name.
     private static let id = StringShape(0...256)
     private static let arn = StringShape(0...2_048)
-    /// AWS's.
+    /// AWS's size limit for `ImageConfig`.
     private static let imageByteCountMax = 16 << 10
 
     struct Network: Codable, InputStructure {
@@ -133,7 +135,7 @@ struct InertSettings: Codable, InputStructure {
     private var network: Network?
     private var fileSystems: [FileSystem]?
     private var logging: Logging?
-    /// Empty for none.
+    /// Empty if there is no dead-letter target.
     private var deadLetterTarget: String?
     private var tracingMode: String?
     private var storageMegabytes: Int64?
@@ -143,7 +145,7 @@ struct InertSettings: Codable, InputStructure {
     private var durability: Durability?
     private var capacity: Capacity?
     private var customRuntime: CustomRuntime?
-    /// 0 for none.
+    /// 0 if there is no accelerator.
     private var acceleratorMemory: Int64?
 
     init(reading members: inout Members) {
@@ -163,13 +165,13 @@ struct InertSettings: Codable, InputStructure {
         acceleratorMemory = members.optional("AcceleratorConfig", WrappedShape("AcceleratorMemorySize", IntegerShape(), default: 0))
     }
 
-    /// The shapes limit all other settings.
+    /// Checks the size of `ImageConfig`. All other settings are bounded by their shapes.
     func checkSize() throws(APIError) {
         guard image?.byteCount ?? 0 <= Self.imageByteCountMax else { throw .invalidValue("ImageConfig may have 16 KiB at most.") }
     }
 
-    /// These, with the old settings in place of those that a request has left out.
-    func completed(by old: InertSettings?) -> InertSettings {
+    /// Returns these settings, with the values from `old` for those that the request omitted.
+    func merged(with old: InertSettings?) -> InertSettings {
         var all = self
         all.network = network ?? old?.network
         all.fileSystems = fileSystems ?? old?.fileSystems
@@ -187,7 +189,7 @@ struct InertSettings: Codable, InputStructure {
         return all
     }
 
-    /// Their members of `FunctionConfiguration`.
+    /// Writes these settings as members of `FunctionConfiguration`.
     func write(ofFunction name: String, to json: inout JSONWriter) {
         if let network, !network.subnets.isEmpty || !network.securityGroups.isEmpty {
             json.object("VpcConfig") { json in
@@ -220,7 +222,7 @@ struct InertSettings: Codable, InputStructure {
     }
 }
 
-/// Any number of a double's size, read as its text.
+/// Any JSON number that fits into a `Double`, kept as its original text.
 private struct NumberTextShape: Shape {
     var placeholder: String { "0" }
 
@@ -233,11 +235,11 @@ private struct NumberTextShape: Shape {
     }
 }
 
-/// A structure with one member, read as that member.
+/// A structure with a single member, read as that member's value.
 private struct WrappedShape<Content: Shape>: Shape {
     private let name: String
     private let content: Content
-    /// Also what an empty structure stands for.
+    /// Also the value of an empty structure.
     let placeholder: Content.Value
 
     init(_ name: String, _ content: Content, default value: Content.Value) { (self.name, self.content, placeholder) = (name, content, value) }

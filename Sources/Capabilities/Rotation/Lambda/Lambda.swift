@@ -3,7 +3,7 @@ import KMS
 import Secrets
 
 extension Service {
-    /// As much of AWS Lambda as it takes to register and call a rotation function (lambda-api.md 2.2).
+    /// The subset of AWS Lambda needed to register and invoke a rotation function (lambda-api.md 2.2).
     package static let lambda = Service(
         name: "lambda", format: .rest,
         operations: [
@@ -14,17 +14,17 @@ extension Service {
             ListFunctionTags.self, TagFunction.self, UntagFunction.self,
             Invoke.self,
         ],
-        writes: .behindBarrier,
+        writes: .afterBarrier,
         recorded: RecordedParameters(
             """
             Action Architectures Description DryRun FunctionName Handler InvocationType KMSKeyArn MaxItems MemorySize Principal Role Runtime
             SourceAccount SourceArn StatementId Tags Timeout
             """),
-        secretMembers: Shapes.secretMembers, components: [KeyDirectory.self])
+        secretMembers: Shapes.secretMembers, components: [KMSKeyCache.self])
 }
 
-/// The errors that Lambda alone has, or has with another status.
-enum LambdaCode: String, Sendable {
+/// Error codes that only Lambda has, or that have a different HTTP status in Lambda.
+enum LambdaErrorCode: String, Sendable {
     case invalidParameterValue = "InvalidParameterValueException"
     case invalidRequestContent = "InvalidRequestContentException"
     case codeStorageExceeded = "CodeStorageExceededException"
@@ -44,11 +44,11 @@ enum LambdaCode: String, Sendable {
 }
 
 extension APIError.Code {
-    static func lambda(_ code: LambdaCode) -> Self { .service(ServiceErrorCode(service: "lambda", name: code.rawValue, status: code.status)) }
+    static func lambda(_ code: LambdaErrorCode) -> Self { .service(ServiceErrorCode(service: "lambda", name: code.rawValue, status: code.status)) }
 }
 
 extension APIError {
-    static func invalidValue(_ sentence: String) -> APIError { APIError(.lambda(.invalidParameterValue), sentence) }
+    static func invalidValue(_ message: String) -> APIError { APIError(.lambda(.invalidParameterValue), message) }
 
     static func functionNotFound(_ arn: String) -> APIError { APIError(.lambda(.notFound), "Function not found: \(arn)") }
 

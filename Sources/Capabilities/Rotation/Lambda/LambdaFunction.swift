@@ -5,9 +5,9 @@ package import Policies
 internal import Secrets
 internal import State
 
-/// A function that is registered.
+/// A registered function.
 package struct LambdaFunction: Sendable {
-    /// What its row holds, as JSON. A later release may add optional members.
+    /// The part of the function's row that is stored as JSON. A later release may add optional members.
     struct Content: Codable, Sendable {
         var name: String
         var role = ""
@@ -17,16 +17,16 @@ package struct LambdaFunction: Sendable {
         var timeoutSeconds: Int64 = 3
         var memoryMegabytes: Int64 = 128
         var architecture = "x86_64"
-        /// Empty if they are under ``environmentKey``.
+        /// The plaintext variables. Empty if the variables are encrypted under ``environmentKey``.
         var environment: [String: String] = [:]
         var environmentKey: EnvironmentKey?
         var inertSettings: InertSettings?
         var tags: [String: String] = [:]
         var permissions: [FunctionPermission] = []
         var codeByteCount: Int64 = 0
-        /// SHA-256, in base64.
+        /// SHA-256 of the zip file, in base64.
         var codeHash = ""
-        /// Milliseconds since 1970.
+        /// Time of the last change, in milliseconds since 1970.
         var changedAt: Int64 = 0
     }
 
@@ -34,10 +34,11 @@ package struct LambdaFunction: Sendable {
     var revision = VersionID.random()
     var code: CodeID?
     var content: Content
-    /// For an answer about a function that has an ``EnvironmentKey``. Never stored.
+    /// The decrypted variables of a function that has an ``EnvironmentKey``. Set only to build a response; never
+    /// stored.
     var decryptedEnvironment: Result<[String: String], APIError>?
 
-    /// Of a new one.
+    /// Creates a new function with default settings.
     init(_ arn: FunctionARN) { (self.arn, content) = (arn, Content(name: arn.key.name)) }
 
     init(_ stored: StoredFunction, of account: AccountID, in scope: ARNScope) throws {
@@ -47,18 +48,19 @@ package struct LambdaFunction: Sendable {
     }
 
     var stored: StoredFunction {
-        // Numbers and texts always encode.
+        // Encoding cannot fail, since the content holds only integers and strings.
         StoredFunction(revision: revision, code: code, content: (try? JSONEncoder().encode(content)).map { [UInt8]($0) } ?? [])
     }
 
-    /// What policies may ask about it.
+    /// Returns the function's value for a policy condition key. Only resource tags are supported.
     package func condition(_ key: ConditionKey) -> ContextValue? {
         guard case .resourceTag(let name) = key else { return nil }
         return content.tags.value(ofTag: name)
     }
 }
 
-/// `FunctionConfiguration`. A function is ready when its call is answered, so it is never `Pending`.
+/// Writes Lambda's `FunctionConfiguration`. A function is ready as soon as the call that changes it returns, so its
+/// state is never `Pending`.
 extension LambdaFunction: OutputStructure {
     package func write(to json: inout JSONWriter) {
         json.member("FunctionName", content.name)

@@ -5,24 +5,25 @@ internal import Glibc
 internal import HTTPServer
 internal import Synchronization
 
-/// The text of `ZipFile` inside a long body. It is cut out without being parsed, so that the caller's rights are decided by the other members
-/// first, and is then decoded where it lies. Safe from any thread.
+/// The base64 text of `ZipFile` inside a large request body. The text is split off without being parsed, so that the
+/// caller is first authorized from the other members, and is then decoded in place. Thread-safe.
 final class UploadedZip: UploadedMember {
     private static let quote = UInt8(ascii: "\"")
     private static let backslash = UInt8(ascii: "\\")
 
     private let upload: Upload
     private let text: Range<Int>
-    /// The length of the zip file, once the text is overwritten with it. A call that is tried again must not decode it twice.
-    private let decoded = Mutex<Result<Int, APIError>?>(nil)
+    /// The length of the zip file, once it has overwritten the base64 text. Cached because a retried call must not
+    /// decode twice.
+    private let decodeResult = Mutex<Result<Int, APIError>?>(nil)
 
     private init(_ upload: Upload, text: Range<Int>) { (self.upload, self.text) = (upload, text) }
 
-    /// - Returns: With the zip file, the body in which `ZipFile` is empty.
-    /// - Throws: RequestEntityTooLargeException if that is still longer than other bodies may be.
+    /// - Returns: The zip file, and a copy of the body in which `ZipFile` is empty.
+    /// - Throws: RequestEntityTooLargeException if that copy still exceeds the normal body limit.
     static func split(_ upload: Upload) throws(APIError) -> (member: UploadedZip, others: SecretBytes) {
         try upload.withBytes { body throws(APIError) in
-            guard let text = findText(in: UnsafeRawBufferPointer(body)), body.count - text.count <= HTTPLimits.bodyBytesMax else {
+            guard let text = findBase64Range(in: UnsafeRawBufferPointer(body)), body.count - text.count <= HTTPLimits.bodyBytesMax else {
                 throw APIError(.tooLarge, "The members other than ZipFile may have \(HTTPLimits.bodyBytesMax) bytes together.")
             }
             let others = SecretBytes(count: body.count - text.count) { others in
@@ -34,19 +35,19 @@ final class UploadedZip: UploadedMember {
         }
     }
 
-    /// What stands between the quotation marks of `ZipFile` or `Code.ZipFile`; a tag or a variable may have that name, too. Base64 has no
-    /// quotation mark, so the next one ends it.
-    private static func findText(in body: UnsafeRawBufferPointer) -> Range<Int>? {
+    /// Finds the range between the quotation marks of `ZipFile` or `Code.ZipFile`. The nesting matters, since a tag or
+    /// a variable may have that name too. Base64 contains no quotation mark, so the next one ends the value.
+    private static func findBase64Range(in body: UnsafeRawBufferPointer) -> Range<Int>? {
         let end = min(body.count, HTTPLimits.bodyBytesMax)
         var (position, depth, isInCode) = (0, 0, false)
-        func take(_ byte: UInt8) -> Bool {
+        func consume(_ byte: UInt8) -> Bool {
             while position < end, body[position] <= 0x20 { position += 1 }
             guard position < end, body[position] == byte else { return false }
             position += 1
             return true
         }
         while position < end {
-            guard take(quote) else {
+            guard consume(quote) else {
                 if position < end { depth += body[position] == UInt8(ascii: "{") ? 1 : body[position] == UInt8(ascii: "}") ? -1 : 0 }
                 position += 1
                 continue
@@ -57,19 +58,19 @@ final class UploadedZip: UploadedMember {
             if depth == 1 { isInCode = name.elementsEqual("Code".utf8) }
             let isZipFile = (depth == 1 || depth == 2 && isInCode) && name.elementsEqual("ZipFile".utf8)
             position += 1
-            guard isZipFile, take(UInt8(ascii: ":")), take(quote), let base = body.baseAddress else { continue }
+            guard isZipFile, consume(UInt8(ascii: ":")), consume(quote), let base = body.baseAddress else { continue }
             return memchr(base + position, CInt(quote), body.count - position).map { position..<base.distance(to: UnsafeRawPointer($0)) }
         }
         return nil
     }
 
-    /// Takes a tenth of a second or more, so it is not for an event loop.
+    /// Decodes the base64 text in place. This can take 100 ms or more, so do not call it on an event loop.
     func decode() throws(APIError) -> ZipFile {
-        let result = decoded.withLock { decoded -> Result<Int, APIError> in
-            if let decoded { return decoded }
+        let result = decodeResult.withLock { decodeResult -> Result<Int, APIError> in
+            if let decodeResult { return decodeResult }
             let result = upload.withBytes { Self.decode(UnsafeMutableRawBufferPointer(rebasing: $0[text])) }
             if case .success(let count) = result { upload.discard(after: text.lowerBound + count) }
-            decoded = result
+            decodeResult = result
             return result
         }
         return .uploaded(upload, text.lowerBound..<text.lowerBound + (try result.get()))
@@ -80,9 +81,10 @@ final class UploadedZip: UploadedMember {
         return count.map { .success($0) } ?? .failure(APIError(.serialization, SecretBlobShape.notBase64))
     }
 
-    /// Some writers of JSON escape characters of base64: PHP has `\/`, and .NET `\u002B`.
+    /// Removes JSON escapes in place. Some JSON encoders escape base64 characters: PHP writes `\/`, and .NET writes
+    /// `\u002B`.
     ///
-    /// - Returns: The new length; nil for an escape that stands for no ASCII character.
+    /// - Returns: The new length, or nil if an escape does not stand for an ASCII character.
     private static func unescape(_ text: UnsafeMutableRawBufferPointer) -> Int? {
         guard let base = text.baseAddress, memchr(base, CInt(backslash), text.count) != nil else { return text.count }
         var (read, written) = (0, 0)
@@ -105,7 +107,7 @@ final class UploadedZip: UploadedMember {
     }
 }
 
-/// A function's zip file in memory that is wiped.
+/// A function's zip file, held in memory that is wiped after use.
 enum ZipFile: Sendable {
     case parsed(SecretBytes)
     case uploaded(Upload, Range<Int>)

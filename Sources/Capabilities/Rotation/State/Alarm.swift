@@ -3,7 +3,7 @@ import LMDB
 import Secrets
 import State
 
-/// Something that the leader looks after at a time: a row of the table `alarms`, which is in the order of these times.
+/// A timer that the leader acts on when it fires: a row of the `alarms` table, which is sorted by due time.
 struct Alarm {
     fileprivate enum Kind: UInt8 {
         case rotation = 1
@@ -13,10 +13,10 @@ struct Alarm {
 
     private let kind: Kind
     private let number: UInt64
-    /// What finds the thing.
+    /// The encoded key of the rotation, invocation or upload that the alarm refers to.
     fileprivate var subject: [UInt8] = []
 
-    /// A rotation, or its next try, is due.
+    /// Fires when a rotation, or its next attempt, is due.
     static func rotation(_ record: SecretRecord) -> Alarm {
         var alarm = Alarm(kind: .rotation, number: record.number)
         alarm.subject.write(record.account)
@@ -24,14 +24,14 @@ struct Alarm {
         return alarm
     }
 
-    /// The time of an invocation is up.
+    /// Fires when an invocation reaches its deadline.
     static func invocation(_ key: InvocationKey) -> Alarm {
         var alarm = Alarm(kind: .invocation, number: key.number)
         alarm.subject.write(key)
         return alarm
     }
 
-    /// No function has come for this code.
+    /// Fires when uploaded code is still not attached to a function at its deadline.
     static func upload(_ id: CodeID, of account: AccountID) -> Alarm {
         var alarm = Alarm(kind: .upload, number: id.nonce)
         alarm.subject.write(account)
@@ -39,10 +39,10 @@ struct Alarm {
         return alarm
     }
 
-    /// Finds the alarm of a rotation, without knowing its secret.
+    /// Builds a rotation's alarm for key lookup only, when just the secret's number is known.
     fileprivate static func rotation(number: UInt64) -> Alarm { Alarm(kind: .rotation, number: number) }
 
-    /// Writes the row outside the log, for a salvage.
+    /// Writes the row directly, bypassing the Raft log. Used by salvage.
     func store(at time: Timestamp, in tables: StateTables, _ txn: inout WriteTransaction) throws {
         let subject = subject
         try tables.alarms.raw.put(key(at: time).span.bytes, subject.span.bytes, in: &txn)
@@ -58,7 +58,7 @@ struct Alarm {
 }
 
 extension Transition {
-    /// Nil stands for no alarm.
+    /// Reschedules an alarm. A nil `old` creates it, and a nil `new` deletes it.
     mutating func moveAlarm(_ alarm: Alarm, from old: Timestamp?, to new: Timestamp?, in txn: inout WriteTransaction) throws {
         guard old != new else { return }
         if let old { try delete(tables.alarms, key: alarm.key(at: old).span.bytes, in: &txn) }
@@ -67,7 +67,7 @@ extension Transition {
 }
 
 extension StateStore {
-    /// The secret of that number, if its rotation has an alarm at that time.
+    /// Returns the secret with that number, if its rotation has an alarm at `time`.
     func secretOfAlarm(_ number: UInt64, at time: Timestamp, in txn: borrowing ReadTransaction) throws -> SecretReference? {
         let key = Alarm.rotation(number: number).key(at: time)
         guard let subject = try tables.alarms.raw.get(key.span.bytes, in: txn) else { return nil }
@@ -77,7 +77,8 @@ extension StateStore {
         }
     }
 
-    /// What the leader proposes for alarms whose time has come, the most overdue first. During the ``RestorePause`` those of rotations wait.
+    /// Returns the commands that the leader should propose for due alarms, most overdue first. Rotation alarms are
+    /// skipped during the ``RestorePause``.
     func dueCommands(by now: Timestamp, limit: Int) throws -> [(account: AccountID, command: Command)] {
         try environment.read { txn in
             var due: [(account: AccountID, command: Command)] = []
@@ -85,7 +86,7 @@ extension StateStore {
             try tables.alarms.raw.forEach(in: txn) { key, subject in
                 let (time, kind): (Timestamp, Alarm.Kind) = try ByteReader.decode(key) { reader throws(DecodingFailure) in
                     defer { reader.skipRest() }
-                    return (try reader.timestamp(), try reader.choice())
+                    return (try reader.timestamp(), try reader.enumCase())
                 }
                 guard due.count < limit, time <= now else { return .stop }
                 if isPaused, kind == .rotation { return .continue }

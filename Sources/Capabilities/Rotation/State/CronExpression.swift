@@ -1,61 +1,64 @@
 internal import Encodings
 
-/// `cron(Minutes Hours Day-of-month Month Day-of-week Year)` as Secrets Manager has it (behaviour 3.13): whole hours, every year, in UTC.
+/// `cron(Minutes Hours Day-of-month Month Day-of-week Year)` as Secrets Manager supports it (behaviour 3.13): whole
+/// hours only, every year, in UTC.
 struct CronExpression: Sendable {
-    /// Days of the week count from 1, which is Sunday.
+    /// Days of the week are numbered from 1 (Sunday).
     private enum Days {
         case ofMonth([Int])
         case lastOfMonth
         case ofWeek([Int])
-        /// `SUN#2`.
+        /// The nth such weekday of the month, as in `SUN#2`.
         case nth(Int, weekday: Int)
-        /// `SUNL`.
+        /// The last such weekday of the month, as in `SUNL`.
         case last(weekday: Int)
     }
 
-    /// The rarest day that can be named, a fifth Sunday of February, comes at least once in 40 years.
+    /// Bounds the search. The rarest day that an expression can match, a fifth Sunday in February, occurs at least once
+    /// in 40 years.
     private static let daysSearchedMax: Int64 = 41 * 366
 
-    /// Ascending.
+    /// Sorted in ascending order.
     let hours: [Int]
     private let months: [Int]
     private let days: Days
 
-    /// - Parameter words: What stands between the parentheses, in capitals.
-    init(_ words: [Substring]) throws(ScheduleError) {
-        guard words.count == 6 else { throw ScheduleError("A cron expression has six fields.") }
-        guard Int(words[0]) == 0 else { throw ScheduleError("Minutes must be 0.") }
-        guard words[5] == "*" else { throw ScheduleError("Year must be *.") }
-        guard (words[2] == "?") != (words[4] == "?") else { throw ScheduleError("Exactly one of Day-of-month and Day-of-week must be ?.") }
-        hours = try Field.hours.values(words[1])
-        months = try Field.months.values(words[3])
-        days = words[2] == "?" ? try Self.days(ofWeek: words[4]) : try Self.days(ofMonth: words[2])
+    /// - Parameter fields: The fields between the parentheses, in upper case.
+    init(_ fields: [Substring]) throws(ScheduleError) {
+        guard fields.count == 6 else { throw ScheduleError("A cron expression has six fields.") }
+        guard Int(fields[0]) == 0 else { throw ScheduleError("Minutes must be 0.") }
+        guard fields[5] == "*" else { throw ScheduleError("Year must be *.") }
+        guard (fields[2] == "?") != (fields[4] == "?") else { throw ScheduleError("Exactly one of Day-of-month and Day-of-week must be ?.") }
+        hours = try CronField.hours.values(fields[1])
+        months = try CronField.months.values(fields[3])
+        days = fields[2] == "?" ? try Self.days(ofWeek: fields[4]) : try Self.days(ofMonth: fields[2])
     }
 
     private static func days(ofMonth text: Substring) throws(ScheduleError) -> Days {
         if text == "L" { return .lastOfMonth }
-        if text.hasSuffix("L"), Field.weekdays.names.contains(text.dropLast()) { return try days(ofWeek: text) }
-        return .ofMonth(try Field.days.values(text))
+        if text.hasSuffix("L"), CronField.weekdays.names.contains(text.dropLast()) { return try days(ofWeek: text) }
+        return .ofMonth(try CronField.days.values(text))
     }
 
     private static func days(ofWeek text: Substring) throws(ScheduleError) -> Days {
         if text == "L" { return .ofWeek([7]) }
-        if text.hasSuffix("L") { return .last(weekday: try Field.weekdays.value(text.dropLast())) }
+        if text.hasSuffix("L") { return .last(weekday: try CronField.weekdays.value(text.dropLast())) }
         let parts = text.split(separator: "#", maxSplits: 1, omittingEmptySubsequences: false)
-        guard parts.count == 2 else { return .ofWeek(try Field.weekdays.values(text)) }
-        guard let count = Int(parts[1]), (1...5).contains(count) else { throw ScheduleError("The number behind # must be 1 to 5.") }
-        return .nth(count, weekday: try Field.weekdays.value(parts[0]))
+        guard parts.count == 2 else { return .ofWeek(try CronField.weekdays.values(text)) }
+        guard let count = Int(parts[1]), (1...5).contains(count) else { throw ScheduleError("The number after # must be 1 to 5.") }
+        return .nth(count, weekday: try CronField.weekdays.value(parts[0]))
     }
 
-    /// The first hour that it names behind `hour`, both counted from 1970; nil if there is none, as for the 30th of February.
-    func first(after hour: Int64) -> Int64? {
-        for day in hour / 24...hour / 24 + Self.daysSearchedMax where names(day) {
+    /// Returns the first matching hour after `hour`, both counted from 1970. Returns nil if no day ever matches, as
+    /// with February 30.
+    func nextHour(after hour: Int64) -> Int64? {
+        for day in hour / 24...hour / 24 + Self.daysSearchedMax where matches(day) {
             if let found = hours.lazy.map({ day * 24 + Int64($0) }).first(where: { $0 > hour }) { return found }
         }
         return nil
     }
 
-    private func names(_ day: Int64) -> Bool {
+    private func matches(_ day: Int64) -> Bool {
         let date = CivilDate(daysSince1970: day)
         guard months.contains(date.month) else { return false }
         // 1970 began on a Thursday.
@@ -70,12 +73,12 @@ struct CronExpression: Sendable {
     }
 }
 
-/// A field that lists numbers.
-private struct Field {
-    static let hours = Field(title: "Hours", range: 0...23)
-    static let days = Field(title: "Day-of-month", range: 1...31)
-    static let months = Field(title: "Month", range: 1...12, names: "JAN FEB MAR APR MAY JUN JUL AUG SEP OCT NOV DEC".split(separator: " "))
-    static let weekdays = Field(title: "Day-of-week", range: 1...7, names: "SUN MON TUE WED THU FRI SAT".split(separator: " "))
+/// A cron field whose values are numbers in a range, optionally with names.
+private struct CronField {
+    static let hours = CronField(title: "Hours", range: 0...23)
+    static let days = CronField(title: "Day-of-month", range: 1...31)
+    static let months = CronField(title: "Month", range: 1...12, names: "JAN FEB MAR APR MAY JUN JUL AUG SEP OCT NOV DEC".split(separator: " "))
+    static let weekdays = CronField(title: "Day-of-week", range: 1...7, names: "SUN MON TUE WED THU FRI SAT".split(separator: " "))
 
     let title: String
     let range: ClosedRange<Int>
@@ -88,14 +91,14 @@ private struct Field {
         return value
     }
 
-    /// Ascending, each once.
+    /// Parses a comma-separated list into sorted, unique values.
     func values(_ text: Substring) throws(ScheduleError) -> [Int] {
-        var named: [Int] = []
-        for item in text.split(separator: ",", omittingEmptySubsequences: false) { named += try values(ofItem: item) }
-        return range.filter(named.contains)
+        var selected: [Int] = []
+        for item in text.split(separator: ",", omittingEmptySubsequences: false) { selected += try values(ofItem: item) }
+        return range.filter(selected.contains)
     }
 
-    /// `*`, `3`, `3-5` or `FRI-MON`, perhaps with a step: `/2`.
+    /// Parses one list item: `*`, `3`, `3-5` or `FRI-MON`, optionally with a step such as `/2`.
     private func values(ofItem text: Substring) throws(ScheduleError) -> [Int] {
         let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
         let hasStep = parts.count == 2

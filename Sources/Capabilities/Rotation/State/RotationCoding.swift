@@ -3,10 +3,11 @@ import Secrets
 import State
 
 private let rowFormat: UInt8 = 1
-/// While a check is there, which follows the events.
-private let checkedRowFormat: UInt8 = 2
+/// The row format while a check exists. The check is encoded after the events.
+private let rowFormatWithCheck: UInt8 = 2
 
-/// The bytes of rotations: members in the order of their declaration, and before those of a case its number.
+/// Binary encoding of rotations. Members are written in declaration order, and an enum case's values follow its tag
+/// number.
 extension ByteWriter {
     mutating func write(_ command: RotationCommand) {
         switch command {
@@ -40,7 +41,7 @@ extension ByteWriter {
     }
 
     mutating func write(_ rotation: SecretRotation) {
-        write(rotation.check == nil ? rowFormat : checkedRowFormat)
+        write(rotation.check == nil ? rowFormat : rowFormatWithCheck)
         write(optional: rotation.settings) { $0.write($1) }
         write(optional: rotation.lastRotatedAt) { $0.write($1) }
         write(optional: rotation.window) {
@@ -49,7 +50,7 @@ extension ByteWriter {
         }
         write(optional: rotation.run) { $0.write($1) }
         write(optional: rotation.invocation) { $0.write($1) }
-        write(optional: rotation.current) { $0.write($1) }
+        write(optional: rotation.currentVersion) { $0.write($1) }
         write(list: rotation.events) {
             $0.write($1.at)
             $0.write($1.kind.rawValue)
@@ -64,9 +65,9 @@ extension ByteWriter {
         write(optional: check.invocation) { $0.write($1) }
     }
 
-    package mutating func write(_ copied: CopiedRotation) {
-        write(copied.settings)
-        write(optional: copied.lastRotatedAt) { $0.write($1) }
+    package mutating func write(_ replicated: ReplicatedRotation) {
+        write(replicated.settings)
+        write(optional: replicated.lastRotatedAt) { $0.write($1) }
     }
 
     private mutating func write(_ settings: RotationSettings) {
@@ -90,7 +91,7 @@ extension ByteWriter {
         switch run.phase {
         case .ready: write(UInt8(1))
         case .invoked: write(UInt8(2))
-        case .resting(let end):
+        case .backingOff(let end):
             write(UInt8(3))
             write(end)
         case .paused: write(UInt8(4))
@@ -105,49 +106,49 @@ extension ByteReader {
         switch try number(UInt8.self) {
         case 1:
             .rotate(
-                function: try functionText(), try flag() ? try rules() : nil,
+                function: try functionNameOrARN(), try flag() ? try rules() : nil,
                 try flag() ? .now(token: try versionID()) : .later(copy: try flag() ? try newVersion() : nil))
-        case 2: .test(function: try functionText(), copy: try newVersion())
+        case 2: .test(function: try functionNameOrARN(), copy: try newVersion())
         case 3: .cancel
         case 4: .retry
         case 5: .abandon
         case 6: .wake(token: try versionID())
-        case 7: .check(function: try functionText(), version: try versionID())
+        case 7: .check(function: try functionNameOrARN(), version: try versionID())
         default: throw .unknownValue
         }
     }
 
     mutating func rotation() throws(DecodingFailure) -> SecretRotation {
         let format = try number(UInt8.self)
-        guard format == rowFormat || format == checkedRowFormat else { throw .unknownValue }
+        guard format == rowFormat || format == rowFormatWithCheck else { throw .unknownValue }
         return SecretRotation(
             settings: try flag() ? try rotationSettings() : nil, lastRotatedAt: try flag() ? try timestamp() : nil,
             window: try flag() ? try window() : nil, run: try flag() ? try run() : nil, invocation: try flag() ? try invocationKey() : nil,
-            current: try flag() ? try versionID() : nil,
-            events: try list(max: Limits.rotationEventsMax) { reader throws(DecodingFailure) in
+            currentVersion: try flag() ? try versionID() : nil,
+            events: try list(max: StateLimits.rotationEventsMax) { reader throws(DecodingFailure) in
                 RotationEvent(
-                    at: try reader.timestamp(), kind: try reader.choice(), token: try reader.versionID(), step: try reader.choice(),
+                    at: try reader.timestamp(), kind: try reader.enumCase(), token: try reader.versionID(), step: try reader.enumCase(),
                     detail: try reader.text())
-            }, check: format == checkedRowFormat ? try rotationCheck() : nil)
+            }, check: format == rowFormatWithCheck ? try rotationCheck() : nil)
     }
 
     private mutating func rotationCheck() throws(DecodingFailure) -> RotationCheck {
         RotationCheck(
-            function: try functionText(), token: try versionID(), version: try versionID(), invocation: try flag() ? try invocationKey() : nil)
+            function: try functionNameOrARN(), token: try versionID(), version: try versionID(), invocation: try flag() ? try invocationKey() : nil)
     }
 
-    package mutating func copiedRotation() throws(DecodingFailure) -> CopiedRotation {
-        CopiedRotation(settings: try rotationSettings(), lastRotatedAt: try flag() ? try timestamp() : nil)
+    package mutating func replicatedRotation() throws(DecodingFailure) -> ReplicatedRotation {
+        ReplicatedRotation(settings: try rotationSettings(), lastRotatedAt: try flag() ? try timestamp() : nil)
     }
 
     private mutating func rotationSettings() throws(DecodingFailure) -> RotationSettings {
-        RotationSettings(function: try functionText(), rules: try flag() ? try rules() : nil, isEnabled: try flag())
+        RotationSettings(function: try functionNameOrARN(), rules: try flag() ? try rules() : nil, isEnabled: try flag())
     }
 
     private mutating func rules() throws(DecodingFailure) -> RotationRules {
         RotationRules(
-            days: try flag() ? try number(UInt16.self) : nil, expression: try optionalText(max: Limits.scheduleBytesMax),
-            duration: try optionalText(max: Limits.scheduleBytesMax))
+            days: try flag() ? try number(UInt16.self) : nil, expression: try optionalText(max: StateLimits.scheduleBytesMax),
+            duration: try optionalText(max: StateLimits.scheduleBytesMax))
     }
 
     private mutating func window() throws(DecodingFailure) -> ClosedRange<Timestamp> {
@@ -158,7 +159,7 @@ extension ByteReader {
 
     private mutating func run() throws(DecodingFailure) -> RotationRun {
         RotationRun(
-            token: try versionID(), function: try functionText(), isTest: try flag(), startedAt: try timestamp(), step: try choice(),
+            token: try versionID(), function: try functionNameOrARN(), isTest: try flag(), startedAt: try timestamp(), step: try enumCase(),
             phase: try phase(), failureCount: try number(), hasValue: try flag())
     }
 
@@ -166,7 +167,7 @@ extension ByteReader {
         switch try number(UInt8.self) {
         case 1: .ready
         case 2: .invoked
-        case 3: .resting(until: try timestamp())
+        case 3: .backingOff(until: try timestamp())
         case 4: .paused
         default: throw .unknownValue
         }

@@ -2,40 +2,41 @@ package import ByteCodec
 package import Secrets
 internal import State
 
-/// What is done to the rotation of a secret.
+/// A change to the rotation of a secret.
 package enum RotationCommand: Equatable, Sendable {
-    /// RotateSecret. Rules that are nil stay as they are.
+    /// RotateSecret. Nil rules keep the existing ones.
     case rotate(function: String, RotationRules?, Start)
-    /// Tests a function, and sets nothing.
+    /// Tests a function without changing the rotation settings.
     case test(function: String, copy: NewVersion)
     /// CancelRotateSecret.
     case cancel
-    /// Begins the next try now.
+    /// Starts the next attempt immediately.
     case retry
-    /// Gives the run up, and takes AWSPENDING off its version.
+    /// Abandons the run, and removes AWSPENDING from its version.
     case abandon
-    /// The leader's claim: begins what is due by the mutation's time. A second claim finds nothing due.
+    /// Proposed by the leader: starts the rotation or attempt that is due at the mutation's time. A duplicate finds
+    /// nothing due and has no effect.
     case wake(token: VersionID)
     /// Begins a ``RotationCheck``.
     case check(function: String, version: VersionID)
 
     package enum Start: Equatable, Sendable {
         case now(token: VersionID)
-        /// In the next window. The function is tested now on a copy of the current value, if there is one.
+        /// Rotates in the next window. The function is tested now on a copy of the current value, if there is one.
         case later(copy: NewVersion?)
     }
 }
 
-/// Why the state refuses something about a rotation or a function.
+/// Why the state machine rejects a rotation or function command.
 package enum RotationFailure: UInt8, Sendable {
     /// Another version has AWSPENDING.
     case unfinished = 1
-    /// There is no run to try again or to give up.
-    case nothingUnderWay
-    case switchedOff
-    /// The function is not as the proposer knew it.
+    /// There is no run to retry or abandon.
+    case notInProgress
+    case disabled
+    /// The function's revision is not the one that the proposer expected.
     case functionChanged
-    /// Parts of the code came so long ago that they were dropped.
+    /// Some parts of the code were uploaded so long ago that they have been deleted.
     case codeIncomplete
     case tooManyInvocations
 }
@@ -47,7 +48,7 @@ extension StoreFailure {
 extension RotationFailure: StateRefusal {
     package static let tags = [31]
 
-    package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) { self = try reader.choice() }
+    package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) { self = try reader.enumCase() }
 
     package func write(to bytes: inout [UInt8]) {
         bytes.write(UInt8(Self.tags[0]))

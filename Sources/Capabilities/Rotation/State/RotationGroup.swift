@@ -4,14 +4,15 @@ internal import LMDB
 internal import Secrets
 package import State
 
-/// The rotations that are switched on, by account and by what may be wrong with them.
+/// Indexes enabled rotations by account and by the kind of problem that they may have.
 struct RotationGroup: RowGroup {
     enum Kind {
-        /// A try has failed, or the rotation was given up when the database had its password already. By the rotation's start.
+        /// An attempt has failed, or the rotation was abandoned after the database got the new password. Ordered by
+        /// `failingSince`.
         case failing
-        /// It has begun, and no try has failed. By its last event.
-        case underWay
-        /// By the end of its next window.
+        /// The rotation has started, and no attempt has failed. Ordered by the time of its last event.
+        case inProgress
+        /// The rotation has a schedule. Ordered by the end of its next window.
         case scheduled
     }
 
@@ -22,7 +23,7 @@ struct RotationGroup: RowGroup {
 
     static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> [Self: Timestamp] {
         let rotation = try store.rotation(in: try store.keyring.openRecord(value, table: table.name, key: key.span.bytes))
-        // The function of a replica is in another region.
+        // Replica secrets are skipped too, since their function is in another region.
         guard let settings = rotation.settings, settings.isEnabled, let account = FunctionARN(settings.function, in: store.scope)?.key.account
         else { return [:] }
         var groups: [Self: Timestamp] = [:]
@@ -30,25 +31,27 @@ struct RotationGroup: RowGroup {
         if let since = rotation.failingSince {
             groups[Self(kind: .failing, account: account)] = since
         } else if rotation.run?.isTest == false {
-            groups[Self(kind: .underWay, account: account)] = rotation.events.last?.at
+            groups[Self(kind: .inProgress, account: account)] = rotation.events.last?.at
         }
         return groups
     }
 }
 
 extension SecretRotation {
-    /// Nil unless a try of the present rotation has failed, or the last one was given up when the database had its password already.
+    /// The start of the current rotation, if one of its attempts has failed. Without a current rotation, the time at
+    /// which an abandoned one set the database's password. Otherwise nil.
     package var failingSince: Timestamp? {
         if let run, !run.isTest { return run.failureCount > 0 ? run.startedAt : nil }
-        return unsettledEvents.last { $0.kind == .stepDone && $0.step == .setSecret }?.at
+        return eventsSinceLastSuccess.last { $0.kind == .stepDone && $0.step == .setSecret }?.at
     }
 }
 
 extension StateStore {
-    /// The rotation in a row of a ``RotationGroup``, and its secret. The row has only the secret's number, but its alarm or invocation has the name.
+    /// Returns the rotation for a row of a ``RotationGroup``, with its secret's ARN. The row has only the secret's
+    /// number, so the name comes from the rotation's alarm or invocation.
     ///
-    /// - Returns: Nil for a rotation without either: it is not under way, and has no schedule.
-    func namedRotation(
+    /// - Returns: Nil if the rotation has neither, which means that it is not in progress and has no schedule.
+    func rotationWithARN(
         row key: [UInt8], of account: AccountID, in txn: borrowing ReadTransaction
     ) throws -> (rotation: SecretRotation, arn: SecretARN)? {
         guard let number = StateKeys.number(decoding: key.span.bytes), let rotation = try rotation(of: number, in: txn) else { return nil }

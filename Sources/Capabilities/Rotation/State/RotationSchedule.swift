@@ -1,10 +1,10 @@
 package import State
 
-/// When a secret is rotated, as its owner wrote it: `RotationRules`.
+/// AWS's `RotationRules`: when a secret is rotated, as its owner specified it.
 package struct RotationRules: Equatable, Sendable {
     package var days: UInt16?
     package var expression: String?
-    /// How long a window is open: `3h`.
+    /// The length of a rotation window, such as `3h`.
     package var duration: String?
 
     package init(days: UInt16? = nil, expression: String? = nil, duration: String? = nil) {
@@ -12,16 +12,17 @@ package struct RotationRules: Equatable, Sendable {
     }
 }
 
-/// Why rules make no schedule, in one sentence.
+/// Explains in one sentence why rotation rules are invalid.
 package struct ScheduleError: Error, Equatable {
     package let reason: String
 
     init(_ reason: String) { self.reason = reason }
 }
 
-/// What rules mean: the windows in which rotations begin (behaviour 3.13). `apply` goes by it, so other answers need a new level.
+/// Parsed rotation rules: the windows in which rotations start (behaviour 3.13). `apply` depends on the results, so
+/// changing them requires a new feature level.
 package struct RotationSchedule: Sendable {
-    private enum Rhythm {
+    private enum Recurrence {
         case days(Int64)
         case hours(Int64)
         case seconds(Int64)
@@ -33,23 +34,23 @@ package struct RotationSchedule: Sendable {
     private static let hoursApartMin: Int64 = 4
     private static let daysApartMax: Int64 = 1_000
 
-    private let rhythm: Rhythm
+    private let recurrence: Recurrence
     private let windowSeconds: Int64
 
     package init(_ rules: RotationRules) throws(ScheduleError) {
-        rhythm = if let expression = rules.expression { try Self.rhythm(expression) } else { try Self.rate(Int64(rules.days ?? 0), "DAYS") }
-        let (usual, longest) = try Self.windowSeconds(of: rhythm)
-        let given = rules.duration.map { Int64(UInt8($0.dropLast()) ?? 0) * Self.hour }
-        guard given != 0 else { throw ScheduleError("Duration must be at least 1h.") }
-        windowSeconds = given ?? usual
-        guard windowSeconds <= longest else { throw ScheduleError("The rotation window must not extend into the next window or the next UTC day.") }
+        recurrence = if let expression = rules.expression { try Self.parseExpression(expression) } else { try Self.rate(Int64(rules.days ?? 0), "DAYS") }
+        let (defaultSeconds, maxSeconds) = try Self.windowSeconds(of: recurrence)
+        let requestedSeconds = rules.duration.map { Int64(UInt8($0.dropLast()) ?? 0) * Self.hour }
+        guard requestedSeconds != 0 else { throw ScheduleError("Duration must be at least 1h.") }
+        windowSeconds = requestedSeconds ?? defaultSeconds
+        guard windowSeconds <= maxSeconds else { throw ScheduleError("The rotation window must not extend into the next window or the next UTC day.") }
     }
 
-    private static func rhythm(_ expression: String) throws(ScheduleError) -> Rhythm {
+    private static func parseExpression(_ expression: String) throws(ScheduleError) -> Recurrence {
         let words = expression.dropFirst("rate(".count).dropLast().uppercased().split(separator: " ")
         if expression.hasPrefix("cron("), expression.hasSuffix(")") {
             let cron = try CronExpression(words)
-            guard cron.first(after: 0) != nil else { throw ScheduleError("No year has such a day.") }
+            guard cron.nextHour(after: 0) != nil else { throw ScheduleError("No year has such a day.") }
             return .cron(cron)
         }
         guard expression.hasPrefix("rate("), expression.hasSuffix(")"), words.count == 2, let count = Int32(words[0]) else {
@@ -58,7 +59,7 @@ package struct RotationSchedule: Sendable {
         return try rate(Int64(count), words[1])
     }
 
-    private static func rate(_ count: Int64, _ unit: Substring) throws(ScheduleError) -> Rhythm {
+    private static func rate(_ count: Int64, _ unit: Substring) throws(ScheduleError) -> Recurrence {
         switch (unit.hasSuffix("S") ? unit.dropLast() : unit, count) {
         case ("DAY", 1...daysApartMax): .days(count)
         case ("HOUR", hoursApartMin...24 * daysApartMax): .hours(count)
@@ -69,8 +70,8 @@ package struct RotationSchedule: Sendable {
 
     package static let rateOutOfRange = ScheduleError("A rate must be in hours or days, from 4 hours to 1000 days.")
 
-    private static func windowSeconds(of rhythm: Rhythm) throws(ScheduleError) -> (usual: Int64, longest: Int64) {
-        switch rhythm {
+    private static func windowSeconds(of recurrence: Recurrence) throws(ScheduleError) -> (usual: Int64, longest: Int64) {
+        switch recurrence {
         case .days: return (day, day)
         case .hours(let count): return (hour, min(count * hour, day))
         case .seconds(let count): return (count, count)
@@ -82,11 +83,11 @@ package struct RotationSchedule: Sendable {
         }
     }
 
-    /// Whether it counts in seconds, which AWS does not: for trials.
-    package var isShort: Bool { if case .seconds = rhythm { true } else { false } }
+    /// Whether the rate is in seconds. AWS does not support that; it exists for testing.
+    package var isRateInSeconds: Bool { if case .seconds = recurrence { true } else { false } }
 
-    /// Whether it counts days from the last new value, whoever made that.
-    var countsDays: Bool { if case .days = rhythm { true } else { false } }
+    /// Whether the rate is in days. Days count from the last new value, whether or not a rotation wrote it.
+    var isRateInDays: Bool { if case .days = recurrence { true } else { false } }
 
     /// The window that follows a rotation at `time`, from its first second to its last.
     package func window(after time: Timestamp) -> ClosedRange<Timestamp> {
@@ -94,7 +95,8 @@ package struct RotationSchedule: Sendable {
         return Timestamp(millisecondsSince1970: start * 1_000)...Timestamp(millisecondsSince1970: (start + windowSeconds - 1) * 1_000)
     }
 
-    /// Days between the next two windows, at least one: what `AutomaticallyAfterDays` shows beside an expression.
+    /// Days between the next two windows, at least one. Reported as `AutomaticallyAfterDays` when the rules have an
+    /// expression.
     package func daysApart(after time: Timestamp) -> Int64 {
         let first = start(after: time.millisecondsSince1970 / 1_000)
         return max(1, (start(after: first) - first) / Self.day)
@@ -103,12 +105,12 @@ package struct RotationSchedule: Sendable {
     private func start(after second: Int64) -> Int64 {
         let (hour, day) = (Self.hour, Self.day)
         let midnight = second / day * day
-        return switch rhythm {
+        return switch recurrence {
         case .days(let count): midnight + count * day
         case .hours(let count) where count > 24: (second / hour + count) * hour
         case .hours(let count): midnight + min(((second - midnight) / hour / count + 1) * count * hour, day)
         case .seconds(let count): (second / count + 1) * count
-        case .cron(let cron): cron.first(after: second / hour).map { $0 * hour } ?? Timestamp.latestMilliseconds / 1_000
+        case .cron(let cron): cron.nextHour(after: second / hour).map { $0 * hour } ?? Timestamp.latestMilliseconds / 1_000
         }
     }
 }

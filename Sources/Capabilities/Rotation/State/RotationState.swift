@@ -2,7 +2,8 @@ internal import ByteCodec
 internal import LMDB
 package import State
 
-/// What rotation adds to the replicated state. ``RotationFollower`` ties it to secrets.
+/// The commands and tables that rotation adds to the replicated state. ``RotationSecretObserver`` connects them to
+/// secrets.
 package enum RotationState {
     package static let description = StateDescription(
         commands: [SecretRotationCommand.self, FunctionCommand.self], refusals: [RotationFailure.self],
@@ -19,15 +20,15 @@ extension StateTables {
 
 extension TableDescription {
     /// Secret number -> sealed ``SecretRotation``.
-    static let rotations = TableDescription("rotations", place: 17, sweep: .sealed(.rotations), verify: nil)
+    static let rotations = TableDescription("rotations", snapshotOrder: 17, sweep: .sealed(.rotations), verify: nil)
     /// Account and name -> sealed ``StoredFunction``.
-    static let functions = TableDescription("functions", place: 18, sweep: .sealed(.functions), verify: nil)
+    static let functions = TableDescription("functions", snapshotOrder: 18, sweep: .sealed(.functions), verify: nil)
     /// ``CodeID`` and number -> a sealed part of a function's zip file.
-    static let code = TableDescription("code", place: 19, sweep: .sealed(.code), verify: nil)
+    static let code = TableDescription("code", snapshotOrder: 19, sweep: .sealed(.code), verify: nil)
     /// ``InvocationKey`` -> sealed ``Invocation``.
-    static let invocations = TableDescription("invocations", place: 20, sweep: .sealed(.invocations), verify: nil)
-    /// Time -> what the leader looks after then. See ``Alarm``.
-    static let alarms = TableDescription("alarms", place: 21, sweep: nil, verify: nil)
+    static let invocations = TableDescription("invocations", snapshotOrder: 20, sweep: .sealed(.invocations), verify: nil)
+    /// Due time -> the rotation, invocation or upload that the leader must handle then. See ``Alarm``.
+    static let alarms = TableDescription("alarms", snapshotOrder: 21, sweep: nil, verify: nil)
 }
 
 extension SweptTable {

@@ -4,10 +4,10 @@ internal import Secrets
 internal import State
 
 extension Salvage {
-    /// Builds the alarms anew from the rotations and the invocations.
+    /// Rebuilds the alarms from the rotations and the invocations.
     func salvageRotations() throws {
         let tables = store.tables
-        reportRows(of: tables.functions, content: "rotation functions")
+        reportLostRows(of: tables.functions, content: "rotation functions")
         if !lost(tables.code).isEmpty { report("rotation functions", "some have lost their code; upload it again") }
         try clear(tables.alarms)
         try update(tables.invocations) { key, txn in

@@ -3,9 +3,9 @@ import Keyring
 package import Secrets
 package import State
 
-/// What RotateSecret has set.
+/// The settings stored by RotateSecret.
 package struct RotationSettings: Equatable, Sendable {
-    /// The ARN of a function of the secret's account, as it was given.
+    /// The ARN of a function in the secret's account, exactly as the caller gave it.
     package var function: String
     package var rules: RotationRules?
     package var isEnabled: Bool
@@ -13,39 +13,40 @@ package struct RotationSettings: Equatable, Sendable {
     package var schedule: RotationSchedule? { rules.flatMap { try? RotationSchedule($0) } }
 }
 
-/// What a function is asked to do, in this order.
+/// The steps that a rotation function performs, in order.
 package enum RotationStep: UInt8, Sendable {
     case createSecret, setSecret, testSecret, finishSecret
 }
 
-/// A rotation that has begun and not ended.
+/// A rotation that has started and not yet ended.
 package struct RotationRun: Equatable, Sendable {
     package enum Phase: Equatable, Sendable {
-        /// The function is invoked as soon as no earlier invocation for this secret runs.
+        /// The function is invoked as soon as any earlier invocation for this secret has finished.
         case ready
         case invoked
-        /// A step has failed. Then the next try begins.
-        case resting(until: Timestamp)
-        /// Rotation was switched off.
+        /// A step has failed. The next attempt starts at the given time.
+        case backingOff(until: Timestamp)
+        /// Rotation was disabled.
         case paused
     }
 
-    /// The id of the version that it makes.
+    /// The ID of the version that the rotation creates.
     package var token: VersionID
-    /// An ARN.
+    /// The function's ARN.
     package var function: String
-    /// A test is `testSecret` alone, once, on a copy of the current value that goes again.
+    /// A test runs only `testSecret`, once, on a temporary copy of the current value.
     package var isTest: Bool
     package var startedAt: Timestamp
     package var step: RotationStep
     package var phase = Phase.ready
     package var failureCount: UInt32 = 0
-    /// Whether the version is stored. Until then clients are shown it with AWSPENDING, and find no value.
+    /// Whether the new version is stored. Until then, clients see it listed with AWSPENDING but without a value.
     var hasValue: Bool
 }
 
-/// A line in the log of a secret's rotations.
+/// An entry in a secret's rotation history.
 package struct RotationEvent: Equatable, Sendable {
+    /// The case names are sent in API responses, so they must keep their spelling.
     package enum Kind: UInt8, Sendable {
         case started, stepDone, stepFailed, succeeded, abandoned, paused, testStarted, testSucceeded, testFailed
     }
@@ -57,48 +58,51 @@ package struct RotationEvent: Equatable, Sendable {
     package var detail: String
 }
 
-/// Everything about the rotation of one secret: a row of its own, which only secrets have that were ever rotated or tested.
+/// The complete rotation state of one secret. It has its own row, which exists only for secrets that were ever rotated
+/// or tested.
 ///
-/// A value without any I/O: `SecretRotation+Rules.swift` says how it changes.
+/// This is a plain value without I/O. Its transitions are in `SecretRotation+Rules.swift`.
 package struct SecretRotation: Equatable, Sendable {
     package var settings: RotationSettings?
     package var lastRotatedAt: Timestamp?
-    /// Of the next scheduled rotation. It stays until one succeeds, so it may lie in the past.
+    /// The window of the next scheduled rotation. It is kept until a rotation succeeds, so it may be in the past.
     package var window: ClosedRange<Timestamp>?
     package var run: RotationRun?
-    /// The one that waits or runs for this secret. There are never two: it may be of a run that has ended, and the next one waits for it.
+    /// The invocation that is queued or running for this secret. There is at most one: if it belongs to a run that has
+    /// ended, the next run waits for it.
     package var invocation: InvocationKey?
-    /// The version that had AWSCURRENT at the last look.
-    var current: VersionID?
-    /// The newest ``Limits/rotationEventsMax``, oldest first.
+    /// The version that had AWSCURRENT when the secret was last observed.
+    var currentVersion: VersionID?
+    /// The most recent events, oldest first. Holds at most ``Limits/rotationEventsMax``.
     package var events: [RotationEvent] = []
     package var check: RotationCheck?
 
-    /// When the leader has something to do for it.
+    /// When the leader must next start a rotation or a retry for this secret.
     ///
-    /// Secrets with one schedule are spread over the first half of their window, which leaves the second for more tries.
+    /// Secrets with the same schedule are spread over the first half of their window, which leaves the second half for
+    /// retries.
     package func dueAt(secret number: UInt64) -> Timestamp? {
-        if let run { return if case .resting(let end) = run.phase { end } else { nil } }
+        if let run { return if case .backingOff(let end) = run.phase { end } else { nil } }
         guard let window else { return nil }
         let half = UInt64(window.upperBound.millisecondsSince1970 - window.lowerBound.millisecondsSince1970) / 2
-        // Multiples of the golden ratio lie evenly apart, however many there are.
-        let share = number &* 0x9E37_79B9_7F4A_7C15
-        return window.lowerBound.adding(milliseconds: Int64(share.multipliedFullWidth(by: half).high))
+        // Multiples of the golden ratio are evenly distributed, however many there are.
+        let fraction = number &* 0x9E37_79B9_7F4A_7C15
+        return window.lowerBound.adding(milliseconds: Int64(fraction.multipliedFullWidth(by: half).high))
     }
 }
 
-/// What clients are shown of a rotation. Queries attach it to the record.
-package final class ShownRotation: SecretAnnex {
+/// The part of a rotation's state that clients see. Queries attach it to the secret's record.
+package final class RotationSummary: SecretAnnex {
     package let settings: RotationSettings?
     package let lastRotatedAt: Timestamp?
-    package let nextAt: Timestamp?
-    package let isTested: Bool
+    package let nextRotationAt: Timestamp?
+    package let isTestInProgress: Bool
     /// The version that has AWSPENDING and no value yet.
     package let emptyVersion: SecretVersion?
 
     package init(_ rotation: SecretRotation) {
-        (settings, lastRotatedAt, nextAt) = (rotation.settings, rotation.lastRotatedAt, rotation.window?.upperBound)
-        isTested = rotation.run?.isTest == true
+        (settings, lastRotatedAt, nextRotationAt) = (rotation.settings, rotation.lastRotatedAt, rotation.window?.upperBound)
+        isTestInProgress = rotation.run?.isTest == true
         emptyVersion = rotation.run.flatMap { run in
             if run.hasValue { return nil }
             return SecretVersion(
@@ -108,18 +112,18 @@ package final class ShownRotation: SecretAnnex {
 
     package var readOnly: (region: String, refusal: StoreFailure)? { nil }
 
-    package static func == (a: ShownRotation, b: ShownRotation) -> Bool {
-        (a.settings, a.lastRotatedAt, a.nextAt, a.emptyVersion) == (b.settings, b.lastRotatedAt, b.nextAt, b.emptyVersion)
+    package static func == (a: RotationSummary, b: RotationSummary) -> Bool {
+        (a.settings, a.lastRotatedAt, a.nextRotationAt, a.emptyVersion) == (b.settings, b.lastRotatedAt, b.nextRotationAt, b.emptyVersion)
     }
 }
 
 extension SecretRecord {
-    /// Nil if the secret was never rotated or tested, and where nobody has asked.
-    package var rotation: ShownRotation? {
-        get { annexes[ShownRotation.self] }
-        set { annexes[ShownRotation.self] = newValue }
+    /// Nil if the secret was never rotated or tested, or if the query did not attach the summary.
+    package var rotation: RotationSummary? {
+        get { annexes[RotationSummary.self] }
+        set { annexes[RotationSummary.self] = newValue }
     }
 
-    /// ``versions``, and the one that a rotation is about to fill.
-    package var shownVersions: [SecretVersion] { rotation?.emptyVersion.map { versions + [$0] } ?? versions }
+    /// ``versions``, plus the pending version for which a rotation has not stored a value yet.
+    package var visibleVersions: [SecretVersion] { rotation?.emptyVersion.map { versions + [$0] } ?? versions }
 }

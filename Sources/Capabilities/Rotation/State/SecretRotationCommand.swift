@@ -5,7 +5,7 @@ package import LMDB
 internal import Secrets
 package import State
 
-/// A ``RotationCommand``, and the secret of the mutation's account that it is about.
+/// A ``RotationCommand`` and the secret that it targets, in the mutation's account.
 package struct SecretRotationCommand: Equatable, Sendable {
     let secret: SecretReference
     let command: RotationCommand
@@ -39,9 +39,9 @@ extension SecretRotationCommand: StateCommand {
     }
 
     package func effects(in schema: Schema) -> CommandEffects {
-        let rights: CommandEffects.Rights =
+        let rights: CommandEffects.PermissionChange =
             switch command {
-            // Policies ask for the function.
+            // Policy conditions can refer to the rotation function.
             case .rotate: .ofResource
             case .test, .cancel, .retry, .abandon, .wake, .check: .unchanged
             }
@@ -49,7 +49,7 @@ extension SecretRotationCommand: StateCommand {
     }
 
     package var revocation: Revocation? { nil }
-    package var claimsPresent: Bool { true }
+    package var requiresConfirmedTime: Bool { true }
 
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] {
         switch command {
@@ -59,7 +59,7 @@ extension SecretRotationCommand: StateCommand {
         }
     }
 
-    package func protection(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
+    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
         try transition.protection(ofSecret: secret.name, in: txn)
     }
 
@@ -67,9 +67,9 @@ extension SecretRotationCommand: StateCommand {
         try transition.execute(command, on: secret, in: &txn)
     }
 
-    package func noteActs(of outcome: Outcome, in transition: inout Transition) {}
+    package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
 
-    package func record(_ outcome: Outcome, in fields: inout AuditFields) {
+    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {
         if let answer = outcome.secretAnswer { fields.add(answer, writing: nil) }
     }
 }

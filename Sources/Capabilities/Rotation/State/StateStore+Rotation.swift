@@ -3,7 +3,7 @@ package import LMDB
 package import Secrets
 package import State
 
-/// A secret's rotation, with all that tells where it stands.
+/// A secret's rotation, with everything needed to report its status.
 package struct RotationReport: Sendable {
     package let record: SecretRecord
     package let rotation: SecretRotation
@@ -12,11 +12,11 @@ package struct RotationReport: Sendable {
     package let isClusterPaused: Bool
 }
 
-/// How many rotations need somebody to look at them.
-package struct RotationTroubles: Sendable {
-    /// A rotation has failed, stands still, or was given up when the database had its password already.
+/// Counts of the rotations that need an operator's attention.
+package struct RotationProblemCounts: Sendable {
+    /// Rotations that have failed, are stuck, or were abandoned after the database got the new password.
     package var failing = 0
-    /// The window has closed without a rotation.
+    /// Secrets whose window has closed without a rotation.
     package var overdue = 0
 }
 
@@ -30,37 +30,38 @@ extension StateStore {
         }
     }
 
-    package func rotationTroubles(at now: Timestamp) throws -> RotationTroubles {
+    package func rotationProblemCounts(at now: Timestamp) throws -> RotationProblemCounts {
         try withIndex(RotationGroup.self) { index, _ in
-            var troubles = RotationTroubles()
-            let stillSince = now.adding(milliseconds: -Limits.invocationWaitMilliseconds)
+            var counts = RotationProblemCounts()
+            let stuckCutoff = now.adding(milliseconds: -StateLimits.invocationWaitMilliseconds)
             for (group, entries) in index.entries {
                 switch group.kind {
-                case .failing: troubles.failing += entries.count
-                case .underWay: troubles.failing += index.entries(of: group, before: stillSince).count
-                case .scheduled: troubles.overdue += index.entries(of: group, before: now).count
+                case .failing: counts.failing += entries.count
+                case .inProgress: counts.failing += index.entries(of: group, before: stuckCutoff).count
+                case .scheduled: counts.overdue += index.entries(of: group, before: now).count
                 }
             }
-            return troubles
+            return counts
         }
     }
 
-    /// The secrets of an account whose rotation fails, stands still or is overdue, in that order.
+    /// Returns an account's secrets whose rotation is failing, stuck or overdue, in that order.
     ///
-    /// - Returns: Also whether there are others: beyond the limit, or without a name; see ``namedRotation(row:of:in:)``.
-    func troubledRotations(of account: AccountID, at now: Timestamp, limit: Int) throws -> (secrets: [SecretARN], hasMore: Bool) {
+    /// - Returns: The secrets, and whether any were left out because they exceed `limit` or their name is unknown; see
+    ///   ``rotationWithARN(row:of:in:)``.
+    func secretsWithRotationProblems(of account: AccountID, at now: Timestamp, limit: Int) throws -> (secrets: [SecretARN], hasMore: Bool) {
         try withIndex(RotationGroup.self) { index, txn in
-            let stillSince = now.adding(milliseconds: -Limits.invocationWaitMilliseconds)
+            let stuckCutoff = now.adding(milliseconds: -StateLimits.invocationWaitMilliseconds)
             let groups = [
                 (index.entries[RotationGroup(kind: .failing, account: account)] ?? [])[...],
-                index.entries(of: RotationGroup(kind: .underWay, account: account), before: stillSince),
+                index.entries(of: RotationGroup(kind: .inProgress, account: account), before: stuckCutoff),
                 index.entries(of: RotationGroup(kind: .scheduled, account: account), before: now),
             ]
-            var known: Set<[UInt8]> = []
-            let rows = groups.flatMap { $0.prefix(limit + 1) }.map(\.key).filter { known.insert($0).inserted }
+            var seen: Set<[UInt8]> = []
+            let rows = groups.flatMap { $0.prefix(limit + 1) }.map(\.key).filter { seen.insert($0).inserted }
             var secrets: [SecretARN] = []
             for row in rows.prefix(limit) {
-                if let arn = try namedRotation(row: row, of: account, in: txn)?.arn { secrets.append(arn) }
+                if let arn = try rotationWithARN(row: row, of: account, in: txn)?.arn { secrets.append(arn) }
             }
             return (secrets, secrets.count < rows.count)
         }
@@ -70,9 +71,9 @@ extension StateStore {
         try open(tables.rotations, key: StateKeys.number(number).span.bytes, in: txn).map(rotation(in:))
     }
 
-    /// An empty one for a secret that has none.
+    /// Returns the secret's rotation, or an empty one if none is stored.
     func rotation(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> SecretRotation {
-        try rotation(of: record.number, in: txn) ?? SecretRotation(current: record.version(labelled: .current)?.id)
+        try rotation(of: record.number, in: txn) ?? SecretRotation(currentVersion: record.version(labelled: .current)?.id)
     }
 
     func rotation(in row: [UInt8]) throws -> SecretRotation {

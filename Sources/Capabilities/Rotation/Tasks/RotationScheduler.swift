@@ -1,10 +1,11 @@
 internal import Logging
 package import State
 
-/// Begins rotations and their next tries when they are due, and ends invocations whose time is up. It only proposes: `apply` decides.
+/// Starts rotations and retries when they are due, and expires invocations that have timed out. It only proposes
+/// commands; `apply` decides.
 package struct RotationScheduler: LeaderTask {
     private static let proposalsMax = 200
-    private static let pause = Duration.seconds(1)
+    private static let pollInterval = Duration.seconds(1)
 
     private let logger: Logger
 
@@ -21,14 +22,15 @@ package struct RotationScheduler: LeaderTask {
                 isPaused = false
                 logger.notice("rotations are resumed")
             }
-            let count = await proposeWhatIsDue(with: state)
-            // Until queries see what these commands changed, the next round would find the same rotations and invocations due.
+            let count = await proposeDueCommands(with: state)
+            // Waits until these changes are visible to queries. Otherwise the next round would find the same rotations
+            // and invocations due.
             if count > 0 { await state.waitUntilVisibleOrStalled() }
-            if count < Self.proposalsMax { await state.rest(Self.pause) }
+            if count < Self.proposalsMax { await state.sleep(Self.pollInterval) }
         }
     }
 
-    private func proposeWhatIsDue(with state: StateHandle) async -> Int {
+    private func proposeDueCommands(with state: StateHandle) async -> Int {
         let now = state.now
         do {
             let due = try state.store.dueCommands(by: now, limit: Self.proposalsMax)

@@ -24,8 +24,8 @@ struct OperatorClose: ParsableCommand {
     }
 
     private static func text(_ report: ClosingReport) -> String {
-        let fate = report.recorded ? "It closes when it next hears from a leader" : "No majority has recorded the closing"
-        let missing = report.notClosed.map { "Node \($0) has not confirmed. \(fate); if it runs, run this command on its machine.\n" }
+        let explanation = report.recorded ? "It closes when it next hears from a leader" : "No majority has recorded the closing"
+        let missing = report.notClosed.map { "Node \($0) has not confirmed. \(explanation); if it runs, run this command on its machine.\n" }
         return (report.closed.map { "Node \($0) is closed.\n" } + missing).joined()
     }
 }
@@ -58,13 +58,14 @@ struct OperatorOpen: ParsableCommand {
             state.status = .open
         }
         state.recipient = nil
-        let progress = state.shares.map { "; \($0.sentence)" } ?? ""
+        let progress = state.shares.map { "; \($0.summary)" } ?? ""
         FileHandles.print(node.format == .json ? JSONText.line(state) : "The node is \(state.status.rawValue)\(progress).\n")
     }
 }
 
 extension RunningNode {
-    /// Nobody listens on the socket while the node passes from one state to the other.
+    /// Polls until the node has that status. Errors are ignored, since nothing listens on the admin socket while the
+    /// node changes state.
     fileprivate func wait(until status: SealState.Status) throws(CommandFailure) {
         let deadline = ContinuousClock.now + .seconds(60)
         while (try? ask(.state, for: SealState.self))?.status != status {

@@ -6,7 +6,7 @@ internal import JSON
 internal import Keyring
 internal import NIOCore
 
-/// A seal key under the key of a service that speaks the API of AWS KMS.
+/// Encrypts and decrypts a seal key with a key of an external service that implements the AWS KMS API.
 struct KMSSeal {
     let key: ExternalKey
     let clusterID: String
@@ -14,7 +14,7 @@ struct KMSSeal {
     func encrypt(_ sealKey: SealKey) async throws -> SealLabel.Source {
         let answer = try await call("Encrypt", "Plaintext", sealKey.secret)
         var key = key
-        // The ARN: an alias may later be given to another key.
+        // Stores the key's ARN, since an alias may later point to a different key.
         key.keyID = answer.string("KeyId") ?? key.keyID
         return .kms(key, ciphertext: try bytes("CiphertextBlob", in: answer).withUnsafeBytes { [UInt8]($0) })
     }
@@ -25,7 +25,7 @@ struct KMSSeal {
     }
 
     private func bytes(_ name: String, in answer: SecretObject) throws(CommandFailure) -> SecretBytes {
-        // The limit of a CiphertextBlob in AWS's model.
+        // 6,144 bytes is the maximum size of a CiphertextBlob in AWS's API model.
         guard let text = answer.secret(name), let bytes = Base64.decode(text), (1...6_144).contains(bytes.count) else {
             throw CommandFailure(description: "the answer of \(key.endpoint) has no \(name); is that the endpoint of a KMS?")
         }
@@ -33,7 +33,7 @@ struct KMSSeal {
     }
 
     private func call(_ operation: String, _ member: StaticString, _ bytes: SecretBytes) async throws -> SecretObject {
-        let endpoint = try Given(text: key.endpoint, origin: "--endpoint-url").read(APIEndpoint.read)
+        let endpoint = try RawSetting(text: key.endpoint, origin: "--endpoint-url").parse(APIEndpoint.parse)
         let credentials = try credentials()
         let tls = ClientTLS(authorities: key.authoritiesFile, advice: "is the seal's --ca-bundle that of this KMS?")
         let connection = try await HTTPSConnection.open(endpoint, tls: tls, answerTimeout: .seconds(10))
@@ -56,9 +56,9 @@ struct KMSSeal {
         return json.finish()
     }
 
-    /// Read anew for each call: they may have been replaced.
+    /// Reads the credentials on every call, since they may have been replaced.
     private func credentials() throws -> AccessCredentials {
-        let variables: ClientIdentity? = Variables.text("AWS_ACCESS_KEY_ID") == nil ? nil : .variables
+        let variables: ClientIdentity? = EnvironmentVariables.text("AWS_ACCESS_KEY_ID") == nil ? nil : .variables
         let identity = key.credentialsFile.map { ClientIdentity.profile("default", file: $0) } ?? variables
         guard let credentials = try identity?.userCredentials() else {
             throw CommandFailure(description: "the seal has no --credentials-file, and the process that uses it has no AWS_ACCESS_KEY_ID")

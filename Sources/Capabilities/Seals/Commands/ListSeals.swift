@@ -3,15 +3,16 @@ internal import Keyring
 internal import Operator
 internal import State
 
-/// The seals that the nodes have reported to the cluster, for the console. Each row names its node by id, or is of `all`.
-struct ListSeals: Look {
+/// Lists the seals that nodes have reported to the cluster, for the console. Each row has a node ID, or `all` for a
+/// shared seal.
+struct ListSeals: AdminQuery {
     struct Answer: Codable, Sendable {
         let seals: [SealRow]
     }
 
     static let name = "ListSeals"
     static let cost = CostClass.status
-    static let needsMajority = false
+    static let requiresQuorum = false
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
         try viewer.requireCluster("Seals protect all accounts, so only callers of the cluster's account list them.")
@@ -20,5 +21,5 @@ struct ListSeals: Look {
         return Answer(seals: record.shared.map { SealRow($0.label) } + own)
     }
 
-    func ask(_ node: AdminClient) throws -> Answer { try node.look(self) }
+    func send(_ node: AdminClient) throws -> Answer { try node.query(self) }
 }

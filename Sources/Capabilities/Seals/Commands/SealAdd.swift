@@ -6,30 +6,31 @@ internal import FoundationEssentials
 internal import Keyring
 internal import Operator
 
-/// The options of every `conclave operator seal add ...`.
-struct NewSeal: ParsableArguments {
+/// The options common to all `conclave operator seal add ...` commands.
+struct AddSealOptions: ParsableArguments {
     @Option(help: "The seal's name. (default: its kind)")
     var name: String?
     @OptionGroup var node: RunningNode
 
-    /// - Returns: Its name.
-    func add(_ kind: String, _ making: SealRequest.Making) throws -> String {
-        let name = try Given(text: name ?? kind, origin: "--name").read(Self.word)
-        _ = try node.ask(SealRequest.add(name: name, making))
+    /// - Returns: The name of the new seal.
+    func add(_ kind: String, _ spec: SealRequest.SealSpec) throws -> String {
+        let name = try RawSetting(text: name ?? kind, origin: "--name").parse(Self.parseName)
+        _ = try node.sendRequest(SealRequest.add(name: name, spec))
         return name
     }
 
-    func addOwn(_ kind: String, _ making: SealRequest.Making) throws { node.done("Seal '\(try add(kind, making))' opens this node.") }
+    func addNodeSeal(_ kind: String, _ spec: SealRequest.SealSpec) throws { node.printSuccess("Seal '\(try add(kind, spec))' opens this node.") }
 
-    static func word(_ text: String) throws(Objection) -> String {
+    static func parseName(_ text: String) throws(InvalidValue) -> String {
         guard (1...64).contains(text.count), text.first != "-", text.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) })
-        else { throw Objection("is not a name of 1 to 64 letters, digits, dots, hyphens and underscores") }
+        else { throw InvalidValue("is not a name of 1 to 64 letters, digits, dots, hyphens and underscores") }
         return text
     }
 
-    /// The node has another working directory. Links stay, for what they lead to may be replaced.
-    static func absolute(_ text: String, _ origin: String) throws(CommandFailure) -> String {
-        let path = try Given(text: text, origin: origin).read(Reader.path)
+    /// Makes a path absolute, since the node has a different working directory. Symlinks are not resolved, because
+    /// their targets may be replaced.
+    static func absolutePath(_ text: String, _ origin: String) throws(CommandFailure) -> String {
+        let path = try RawSetting(text: text, origin: origin).parse(SettingParser.path)
         return path.hasPrefix("/") ? path : "\(FileManager.default.currentDirectoryPath)/\(path)"
     }
 }
@@ -47,12 +48,12 @@ extension SealCommands {
             discussion: "Example:\n  conclave operator seal add file /mnt/keys/seal.key --name outside --data-dir /var/lib/conclave")
         @Argument(help: "The key file. It is created if it does not exist.")
         var file: String
-        @OptionGroup var seal: NewSeal
+        @OptionGroup var seal: AddSealOptions
 
         func run() throws {
-            let path = try NewSeal.absolute(file, "the file")
+            let path = try AddSealOptions.absolutePath(file, "the file")
             if !PrivateFile.exists(path) { try SealKey.createKeyFile(at: path) }
-            try seal.addOwn("file", .file(path: path))
+            try seal.addNodeSeal("file", .file(path: path))
         }
     }
 
@@ -62,10 +63,10 @@ extension SealCommands {
             discussion: "Example:\n  conclave operator seal add credential conclave-seal --data-dir /var/lib/conclave")
         @Argument(help: "The credential's name in the unit's LoadCredentialEncrypted= or LoadCredential=.")
         var credential: String
-        @OptionGroup var seal: NewSeal
+        @OptionGroup var seal: AddSealOptions
 
         func run() throws {
-            try seal.addOwn("credential", .credential(name: try Given(text: credential, origin: "the credential").read(NewSeal.word)))
+            try seal.addNodeSeal("credential", .credential(name: try RawSetting(text: credential, origin: "the credential").parse(AddSealOptions.parseName)))
         }
     }
 
@@ -78,9 +79,9 @@ extension SealCommands {
                 Example:
                   conclave operator seal add tpm --data-dir /var/lib/conclave
                 """)
-        @OptionGroup var seal: NewSeal
+        @OptionGroup var seal: AddSealOptions
 
-        func run() throws { try seal.addOwn("tpm", .tpm) }
+        func run() throws { try seal.addNodeSeal("tpm", .tpm) }
     }
 
     struct KMS: ParsableCommand {
@@ -102,15 +103,15 @@ extension SealCommands {
         var credentialsFile: String?
         @Option(help: "File with the authorities that the endpoint's certificate is from. (default: those of the system)")
         var caBundle: String?
-        @OptionGroup var seal: NewSeal
+        @OptionGroup var seal: AddSealOptions
 
         func run() throws {
             let key = ExternalKey(
-                endpoint: try Given(text: endpointUrl, origin: "--endpoint-url").read(APIEndpoint.read).url,
-                region: try Given(text: region.trimmed, origin: "--region").read(NewSeal.word), keyID: keyId.trimmed,
-                credentialsFile: try credentialsFile.map { try NewSeal.absolute($0, "--credentials-file") },
-                authoritiesFile: try caBundle.map { try NewSeal.absolute($0, "--ca-bundle") })
-            seal.node.done("Seal '\(try seal.add("kms", .kms(key)))' opens this node. Try it on each of the others: conclave operator seal test")
+                endpoint: try RawSetting(text: endpointUrl, origin: "--endpoint-url").parse(APIEndpoint.parse).url,
+                region: try RawSetting(text: region.trimmed, origin: "--region").parse(AddSealOptions.parseName), keyID: keyId.trimmed,
+                credentialsFile: try credentialsFile.map { try AddSealOptions.absolutePath($0, "--credentials-file") },
+                authoritiesFile: try caBundle.map { try AddSealOptions.absolutePath($0, "--ca-bundle") })
+            seal.node.printSuccess("Seal '\(try seal.add("kms", .kms(key)))' opens this node. Try it on each of the others: conclave operator seal test")
         }
     }
 
@@ -127,7 +128,7 @@ extension SealCommands {
         var count = 5
         @Option(help: "How many shares are needed to open a node.")
         var threshold = 3
-        @OptionGroup var seal: NewSeal
+        @OptionGroup var seal: AddSealOptions
 
         func run() throws {
             let key = SealKey.random()
@@ -145,7 +146,7 @@ extension SealCommands {
                 }
             }
             guard !isJSON else { return }
-            FileHandles.say(
+            FileHandles.printToStandardError(
                 "Seal '\(name)': any \(threshold) of these open every node and every later snapshot. Give each to one person; they are not shown again."
             )
         }

@@ -9,7 +9,7 @@ internal import State
 
 internal import struct Raft.NodeID
 
-/// Answers the ``SealRequest``s of a node that is open. Safe from any thread.
+/// Handles ``SealRequest``s on a node that is open (unsealed). Thread-safe.
 struct SealHandler: Sendable {
     let task: SealTask
     let closer: NodeCloser
@@ -24,8 +24,8 @@ struct SealHandler: Sendable {
             let theirs = others.flatMap { other in other.seals.map { SealRow($0.label, of: "\(other.node)") } }
             return .init(json: keyring.seals.map { SealRow($0.label) } + theirs)
         case .test(let name): return .init(json: try await test(name))
-        case .add(let name, let making): return try await changing { try await add(name, making) }
-        case .remove(let name, let proof): return try await changing { try await remove(try seal(named: name), proof: proof) }
+        case .add(let name, let making): return try await performChange { try await add(name, making) }
+        case .remove(let name, let proof): return try await performChange { try await remove(try seal(named: name), proof: proof) }
         case .lendRootKey: return .init(body: keyring.rootKeyForOperator)
         case .close:
             try checkLevel()
@@ -49,36 +49,37 @@ struct SealHandler: Sendable {
         return seal
     }
 
-    private func test(_ name: String?) async throws -> [SealTrial] {
-        let trials = if let name { [await task.test(try seal(named: name))] } else { await task.testUnattended() }
-        if trials.contains(where: { $0.problem != nil }) { OpenRecord.current?.add { $0 = $0.with(.failed) } }
-        return trials
+    private func test(_ name: String?) async throws -> [SealTestResult] {
+        let results = if let name { [await task.test(try seal(named: name))] } else { await task.testUnattended() }
+        if results.contains(where: { $0.problem != nil }) { AuditRecordBuilder.current?.add { $0 = $0.with(.failed) } }
+        return results
     }
 
     // MARK: Changes
 
-    /// One at a time, and on what the cluster knows now.
-    private func changing(_ change: () async throws -> Void) async throws -> AdminHandler.Answer {
-        try await task.alone {
+    /// Runs a seal change exclusively and against up-to-date cluster state, and syncs the keyring file before and after
+    /// it.
+    private func performChange(_ change: () async throws -> Void) async throws -> AdminHandler.Answer {
+        try await task.withExclusiveAccess {
             try await member.catchUp()
             try checkLevel()
-            try await task.follow()
+            try await task.syncSharedSeals()
             try await change()
-            try await task.follow()
+            try await task.syncSharedSeals()
         }
         return AdminHandler.Answer()
     }
 
-    private func add(_ name: String, _ making: SealRequest.Making) async throws {
+    private func add(_ name: String, _ spec: SealRequest.SealSpec) async throws {
         guard !keyring.seals.contains(where: { $0.label.name == name }) else { throw Self.refusal(.sealNameTaken) }
         let seal: Seal
-        do { seal = try await make(name, making) } catch { throw CommandFailure(description: "the seal is not added: \(error)") }
-        if seal.label.isShared { try await propose(.addShared(seal)) } else { try await setOwn(task.own + [seal]) }
+        do { seal = try await make(name, spec) } catch { throw CommandFailure(description: "the seal is not added: \(error)") }
+        if seal.label.isShared { try await propose(.addShared(seal)) } else { try await setOwnSeals(task.ownSeals + [seal]) }
     }
 
-    private func make(_ name: String, _ making: SealRequest.Making) async throws -> Seal {
+    private func make(_ name: String, _ spec: SealRequest.SealSpec) async throws -> Seal {
         let source: SealLabel.Source
-        switch making {
+        switch spec {
         case .shares(let set, let recipient):
             guard recipient.isValid else { throw KeyringError.notAuthentic }
             return Seal(SealLabel(name: name, source: .shares(set)), recipient: recipient)
@@ -94,19 +95,19 @@ struct SealHandler: Sendable {
         return Seal(label, recipient: try await task.keys.key(of: label).recipient)
     }
 
-    /// A seal goes only when another one has just shown that it opens this node.
+    /// Removes a seal, but only after another seal has just proved that it opens this node.
     private func remove(_ seal: Seal, proof: SealRecipient?) async throws {
-        // A node without seals of its own gains nothing from those of this one.
-        let bare = seal.label.isShared ? try task.store.seals().ownInOrder.first(where: { $0.seals.isEmpty })?.node : nil
-        let left = keyring.seals.filter { $0 != seal && (bare == nil || $0.label.isShared) }
-        guard !left.isEmpty else { throw Self.refusal(.lastSeal(bare ?? member.node.id)) }
-        if !left.contains(where: { $0.recipient == proof }) {
-            try await checkOneOpens(left, bare.map { "node \($0), which has none of its own" } ?? "this node")
+        // If a node has no seals of its own, only shared seals count: this node's own seals cannot open it.
+        let nodeWithoutOwnSeals = seal.label.isShared ? try task.store.seals().ownInOrder.first(where: { $0.seals.isEmpty })?.node : nil
+        let remaining = keyring.seals.filter { $0 != seal && (nodeWithoutOwnSeals == nil || $0.label.isShared) }
+        guard !remaining.isEmpty else { throw Self.refusal(.lastSeal(nodeWithoutOwnSeals ?? member.node.id)) }
+        if !remaining.contains(where: { $0.recipient == proof }) {
+            try await requireWorkingSeal(remaining, nodeWithoutOwnSeals.map { "node \($0), which has none of its own" } ?? "this node")
         }
-        if seal.label.isShared { try await propose(.removeShared(name: seal.label.name)) } else { try await setOwn(task.own.filter { $0 != seal }) }
+        if seal.label.isShared { try await propose(.removeShared(name: seal.label.name)) } else { try await setOwnSeals(task.ownSeals.filter { $0 != seal }) }
     }
 
-    private func checkOneOpens(_ seals: [Seal], _ node: String) async throws(CommandFailure) {
+    private func requireWorkingSeal(_ seals: [Seal], _ node: String) async throws(CommandFailure) {
         var reasons = "the seal stays until another one has shown that it opens \(node)"
         for seal in seals {
             guard let problem = await task.test(seal).problem else { return }
@@ -115,9 +116,10 @@ struct SealHandler: Sendable {
         throw CommandFailure(description: reasons)
     }
 
-    /// The cluster first, which may refuse. If the file is not written then, the task tells the cluster the old seals again.
-    private func setOwn(_ own: [Seal]) async throws {
-        try await propose(.own(member.node.id, own))
+    /// Replaces this node's own seals. The cluster is updated first, since it may refuse. If writing the keyring file
+    /// then fails, ``SealTask`` reports the old seals to the cluster again.
+    private func setOwnSeals(_ own: [Seal]) async throws {
+        try await propose(.setOwn(member.node.id, own))
         try keyring.changeSeals(at: task.path) { own + $0.filter(\.label.isShared) }
     }
 

@@ -3,7 +3,7 @@ internal import CommandLine
 package import Keyring
 package import Operator
 
-/// How a command opens a keyring or a snapshot by itself.
+/// Options for commands that open a keyring or a snapshot without a running node.
 package struct SealOptions: ParsableArguments {
     @Option(
         help:
@@ -11,7 +11,8 @@ package struct SealOptions: ParsableArguments {
     )
     package var sealKeyFile: String?
 
-    /// Only on request: what a snapshot says of an endpoint is not authentic before it is open.
+    /// Other seals are used only on request, because an endpoint stored in a snapshot is not authenticated until the
+    /// snapshot is opened.
     @Option(name: .customLong("seal"), help: "Name of a seal to use in place of that file, such as a KMS or this machine's TPM.")
     var name: String?
 
@@ -19,41 +20,43 @@ package struct SealOptions: ParsableArguments {
 
     package init() {}
 
-    /// Whether the key is to come from elsewhere than the key file.
-    package var namesOther: Bool { name != nil || shares.isGiven }
+    /// Whether the key comes from a named seal or from shares, instead of the key file.
+    package var isKeyFileOverridden: Bool { name != nil || shares.isGiven }
 
-    /// - Parameter keyFile: Counts unless ``namesOther``.
+    /// - Parameter keyFile: Used unless ``isKeyFileOverridden`` is true.
     package func key(for sealed: [SealedKeyring], keyFile: String) async throws -> SealKey {
         let labels = sealed.flatMap(\.labels)
         if let key = try shares.key(for: labels) { return key }
         guard let name else { return try SealKey(keyFile: keyFile) }
-        let keys = SealKeys(keyFile: keyFile, clusterID: sealed.first?.clusterID ?? "")
+        let keys = SealKeyProvider(keyFile: keyFile, clusterID: sealed.first?.clusterID ?? "")
         var failure: any Error = CommandFailure(noSeal: name, among: labels)
-        // Each node may have a seal of that name.
+        // Several nodes may each have a seal with this name.
         for label in Set(labels) where label.name == name {
             do { return try await keys.key(of: label) } catch { failure = error }
         }
         throw failure
     }
 
-    /// The keys of a node that is stopped.
+    /// Opens the keyring of a stopped node.
     package func keyring(of directory: DataDirectory) async throws -> Keyring {
         let (sealed, keyFile) = (try SealedKeyring(path: directory.keyringFile), try directory.sealKeyFile(flag: sealKeyFile))
-        if namesOther || sealKeyFile != nil { return try sealed.open(with: try await key(for: [sealed], keyFile: keyFile)) }
-        return try await SealKeys(keyFile: keyFile, clusterID: sealed.clusterID).open(sealed, by: sealed.labels).keyring
+        if isKeyFileOverridden || sealKeyFile != nil { return try sealed.open(with: try await key(for: [sealed], keyFile: keyFile)) }
+        return try await SealKeyProvider(keyFile: keyFile, clusterID: sealed.clusterID).open(sealed, by: sealed.labels).keyring
     }
 }
 
 extension AdminClient {
-    /// The keys of the running node. Its seals may be out of a command's reach: then the node lends the root key, and puts that on record.
+    /// Opens the keyring of the running node. If the command cannot use the key file, it asks the node for the root
+    /// key; the node audits that request.
     package func keyring(keyFile: String) throws -> Keyring {
         let sealed = try SealedKeyring(path: directory.keyringFile)
         do {
             return try sealed.open(with: try SealKey(keyFile: keyFile))
         } catch {
-            // Where the key file is all that opens the node, it may be all that opens the snapshot.
+            // If the key file is the node's only seal, it may also be the only way to open the snapshot, so its error
+            // must surface.
             guard sealed.labels != [.first] else { throw error }
-            return try sealed.open(root: try ask(SealRequest.lendRootKey))
+            return try sealed.open(root: try sendRequest(SealRequest.lendRootKey))
         }
     }
 }

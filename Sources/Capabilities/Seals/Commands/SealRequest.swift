@@ -5,10 +5,11 @@ internal import FoundationEssentials
 internal import Keyring
 internal import Operator
 
-/// What `conclave operator seal`, `close` and `open` ask of a node.
+/// The admin requests that `conclave operator seal`, `close` and `open` send to a node.
 enum SealRequest: AdminRequest {
-    /// What a seal is made of. The node gets at its key itself, as it will at a start. Of shares it sees none.
-    enum Making: Codable, Sendable {
+    /// Describes a seal to create. The node obtains the seal key itself, as it will at startup. For a share-based seal,
+    /// the node never sees the shares.
+    enum SealSpec: Codable, Sendable {
         case file(path: String)
         case credential(name: String)
         case shares(ShareSet, SealRecipient)
@@ -16,27 +17,29 @@ enum SealRequest: AdminRequest {
         case tpm
     }
 
-    /// The body is a list of ``SealRow``.
+    /// The response is a list of ``SealRow``.
     case list
-    case add(name: String, Making)
-    /// Without a name, all that need nobody's help. The body is a list of ``SealTrial``.
+    case add(name: String, SealSpec)
+    /// Tests the named seal, or all unattended seals if `name` is nil. The response is a list of ``SealTestResult``.
     case test(name: String?)
-    /// `proof`: of the key that the operator's shares have given.
+    /// `proof` is the recipient of the key that was reconstructed from the operator's shares.
     case remove(name: String, proof: SealRecipient?)
-    /// The body is the root key. Whoever reaches the socket could as well add a seal, or let a node of his own join.
+    /// The response is the root key. This grants nothing new: anyone with access to the admin socket could also add a
+    /// seal or join a node of their own.
     case lendRootKey
-    /// The body is a ``ClosingReport``.
+    /// The response is a ``ClosingReport``.
     case close
-    /// The body is a ``SealState``.
+    /// The response is a ``SealState``.
     case state
-    /// By the unattended seals, or by a share that is encrypted to ``SealState/recipient``. The body is a ``SealState``.
+    /// Opens the node with its unattended seals, or submits a share encrypted to ``SealState/recipient``. The response
+    /// is a ``SealState``.
     case open(share: [UInt8]?)
 
     static var envelope: String? { "seals" }
 
-    var patienceSeconds: Int {
+    var timeoutSeconds: Int {
         switch self {
-        // Each seal may take its time to fail.
+        // These requests try seals, and each seal may be slow to fail.
         case .test, .open, .remove: 300
         case .list, .add, .lendRootKey, .close, .state: 60
         }
@@ -45,7 +48,7 @@ enum SealRequest: AdminRequest {
     var auditFields: AuditFields? {
         switch self {
         case .list, .state: nil
-        case .add(let name, let making): AuditFields(.write, "AddSeal", ["seal": name, "source": making.summary])
+        case .add(let name, let spec): AuditFields(.write, "AddSeal", ["seal": name, "source": spec.summary])
         case .test(let name): AuditFields(.read, "TestSeal", ["seal": name])
         case .remove(let name, _): AuditFields(.write, "RemoveSeal", ["seal": name])
         case .lendRootKey: AuditFields(.read, "LendRootKey")
@@ -55,7 +58,7 @@ enum SealRequest: AdminRequest {
     }
 }
 
-extension SealRequest.Making {
+extension SealRequest.SealSpec {
     fileprivate var summary: String {
         switch self {
         case .file(let path): "file \(path)"
@@ -70,27 +73,27 @@ extension SealRequest.Making {
 struct SealRow: Codable, Sendable {
     let name: String
     let kind: String
-    /// `all`, `this`, or the id of another.
+    /// `all` for a shared seal, `this` for the local node, or another node's ID.
     let node: String
     let unattended: Bool
     let source: String
 
     init(_ label: SealLabel, of owner: String = "this") {
-        (name, kind, unattended, source) = (label.name, label.kind, label.isUnattended, label.place)
+        (name, kind, unattended, source) = (label.name, label.kind, label.isUnattended, label.sourceDescription)
         node = label.isShared ? "all" : owner
     }
 }
 
-struct SealTrial: Codable, Sendable {
+struct SealTestResult: Codable, Sendable {
     let name: String
-    /// Nil if it opens the node.
+    /// Why the seal failed, or nil if it opens the node.
     var problem: String?
 }
 
 struct ClosingReport: Codable, Sendable {
     var closed: [UInt64]
     var notClosed: [UInt64]
-    /// Whether it is in the log, where the nodes that are not closed will find it.
+    /// Whether the close command is committed to the log, where the nodes that are still open will find it.
     var recorded: Bool
 }
 
@@ -98,9 +101,9 @@ struct SealState: Codable, Sendable {
     static let shareContext = Array("conclave-share-1".utf8)
 
     enum Status: String, Codable, Sendable {
-        /// No seal has opened it yet.
+        /// No seal has opened the node yet.
         case sealed
-        /// It tries none until an operator says so.
+        /// The node tries no seal until an operator opens it.
         case closed
         case opening
         case open
@@ -108,10 +111,10 @@ struct SealState: Codable, Sendable {
 
     var status: Status
     var shares: ShareCollector.Progress?
-    /// Shares travel encrypted to this, because nobody wipes the text of a request.
+    /// The key that shares are encrypted to in transit, because the memory of a request's text is not wiped.
     var recipient: SealRecipient?
 }
 
 extension RunningNode {
-    func ask<Body: Decodable>(_ request: SealRequest, for body: Body.Type) throws -> Body { try JSONText.value(body, from: try ask(request)) }
+    func ask<Body: Decodable>(_ request: SealRequest, for body: Body.Type) throws -> Body { try JSONText.value(body, from: try sendRequest(request)) }
 }

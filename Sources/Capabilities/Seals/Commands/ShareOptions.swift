@@ -4,7 +4,7 @@ internal import Crypto
 internal import Glibc
 package import Keyring
 
-/// How shares come to a command: never on its command line, and not shown on a terminal.
+/// Options for passing shares to a command. Shares are never command-line arguments, and are not echoed on a terminal.
 package struct ShareOptions: ParsableArguments {
     private static let inputByteCountMax = 64 << 10
 
@@ -18,14 +18,14 @@ package struct ShareOptions: ParsableArguments {
 
     package var isGiven: Bool { readsInput || !files.isEmpty }
 
-    /// Hands the text of each share to `take`, until that says that it has enough.
-    func read(_ take: (SecretBytes) throws -> Bool) throws {
+    /// Passes the text of each share to `consume`, until it returns true to signal that it has enough.
+    func read(_ consume: (SecretBytes) throws -> Bool) throws {
         for file in files {
-            if try Self.lines(of: try PrivateFile.readText(file), from: "'\(file)'", take) { return }
+            if try Self.readLines(of: try PrivateFile.readText(file), from: "'\(file)'", consume) { return }
         }
         guard readsInput else { return }
-        guard isatty(STDIN_FILENO) == 0 else { return Self.ask(take) }
-        _ = try Self.lines(of: TextForm.ascii(Self.input()), from: "standard input", take)
+        guard isatty(STDIN_FILENO) == 0 else { return Self.prompt(consume) }
+        _ = try Self.readLines(of: TextEncoding.ascii(Self.readStandardInput()), from: "standard input", consume)
     }
 
     func collect(for labels: [SealLabel]) throws -> ShareCollector {
@@ -38,18 +38,18 @@ package struct ShareOptions: ParsableArguments {
         return collector
     }
 
-    /// - Returns: Nil without these options.
+    /// - Returns: Nil if neither `--shares` nor `--share-file` was given.
     package func key(for labels: [SealLabel]) throws -> SealKey? {
         guard isGiven else { return nil }
         let collector = try collect(for: labels)
         guard let key = collector.key else {
-            throw CommandFailure(description: "too few shares: \(collector.progress?.sentence ?? "none was entered")")
+            throw CommandFailure(description: "too few shares: \(collector.progress?.summary ?? "none was entered")")
         }
         return key
     }
 
-    /// Passes over empty lines and comments.
-    private static func lines(of text: SecretBytes, from origin: String, _ take: (SecretBytes) throws -> Bool) throws -> Bool {
+    /// Passes each line to `consume`, skipping blank lines and comments. Returns true once `consume` does.
+    private static func readLines(of text: SecretBytes, from origin: String, _ consume: (SecretBytes) throws -> Bool) throws -> Bool {
         let lines: [(number: Int, text: SecretBytes)] = text.withUnsafeBytes { bytes in
             bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).enumerated().compactMap { index, line in
                 guard let first = line.first(where: { $0 > UInt8(ascii: " ") }), first != UInt8(ascii: "#") else { return nil }
@@ -58,43 +58,43 @@ package struct ShareOptions: ParsableArguments {
         }
         guard !lines.isEmpty else { throw CommandFailure(description: "\(origin) has no share") }
         for line in lines {
-            do { if try take(line.text) { return true } } catch { throw CommandFailure(description: "line \(line.number) of \(origin): \(error)") }
+            do { if try consume(line.text) { return true } } catch { throw CommandFailure(description: "line \(line.number) of \(origin): \(error)") }
         }
         return false
     }
 
-    private static func input() -> SecretBytes {
+    private static func readStandardInput() -> SecretBytes {
         var count = 0
-        let room = SecretBytes(count: inputByteCountMax) { room in
-            while case let more = Glibc.read(STDIN_FILENO, room.baseAddress?.advanced(by: count), room.count - count), more > 0 { count += more }
+        let buffer = SecretBytes(count: inputByteCountMax) { buffer in
+            while case let more = Glibc.read(STDIN_FILENO, buffer.baseAddress?.advanced(by: count), buffer.count - count), more > 0 { count += more }
         }
-        return SecretBytes(copying: room.bytes.extracting(0..<count))
+        return SecretBytes(copying: buffer.bytes.extracting(0..<count))
     }
 
-    /// A slip costs that share, and not those that others have typed before.
-    private static func ask(_ take: (SecretBytes) throws -> Bool) {
-        var usual = termios()
-        tcgetattr(STDIN_FILENO, &usual)
-        var silent = usual
+    /// Prompts for shares on the terminal. A typo rejects only that share, and keeps the shares entered before it.
+    private static func prompt(_ consume: (SecretBytes) throws -> Bool) {
+        var original = termios()
+        tcgetattr(STDIN_FILENO, &original)
+        var silent = original
         silent.c_lflag &= ~tcflag_t(ECHO)
         tcsetattr(STDIN_FILENO, TCSANOW, &silent)
         // Shares that were pasted and not needed must not reach the shell.
-        defer { tcsetattr(STDIN_FILENO, TCSAFLUSH, &usual) }
+        defer { tcsetattr(STDIN_FILENO, TCSAFLUSH, &original) }
         while true {
-            FileHandles.say("Enter a share (it is not shown), or an empty line to end:")
+            FileHandles.printToStandardError("Enter a share (it is not shown), or an empty line to end:")
             var count = 0
             let line = SecretBytes(count: 4_096) { count = Glibc.read(STDIN_FILENO, $0.baseAddress, $0.count) }
             guard count > 1 else { return }
             do {
-                if try take(SecretBytes(copying: line.bytes.extracting(0..<count))) { return }
-                FileHandles.say("Taken.")
-            } catch { FileHandles.say("Not taken: \(error)") }
+                if try consume(SecretBytes(copying: line.bytes.extracting(0..<count))) { return }
+                FileHandles.printToStandardError("Taken.")
+            } catch { FileHandles.printToStandardError("Not taken: \(error)") }
         }
     }
 }
 
 extension ShareCollector.Progress {
-    var sentence: String {
+    var summary: String {
         "seal '\(seal)' has \(entered.count) of the \(threshold) shares that it takes (number \(entered.map { "\($0)" }.joined(separator: ", ")))"
     }
 }

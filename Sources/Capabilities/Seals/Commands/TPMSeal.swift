@@ -4,19 +4,21 @@ internal import Glibc
 internal import Keyring
 internal import Processes
 
-/// A seal key that only this machine's TPM 2 can work out: what a key of its own agrees on (ECDH) with a public key whose private half is forgotten.
+/// A seal key that only this machine's TPM 2 can derive: the ECDH shared secret of a TPM key and a public key whose
+/// private half was discarded.
 ///
-/// The provider tpm2-openssl runs in a process of `openssl`. So a TPM that hangs is given up, and the TPM's libraries keep no copy of the seal key
-/// in the node's memory. Its files are on no disk.
+/// The tpm2-openssl provider runs in a separate `openssl` process. A hung TPM can therefore be timed out, and the TPM
+/// libraries leave no copy of the seal key in the node's memory. The process's files exist only in memory.
 enum TPMSeal {
     private static let program = "/usr/bin/openssl"
     private static let provider = ["-provider", "tpm2", "-provider", "default", "-propquery", "?provider=tpm2"]
-    /// Where the TPM is, and the password of its owner. Never from a keyring: a TCTI may name a command.
+    /// Environment variables passed to `openssl`, such as the TPM's location and its owner's password. They never come
+    /// from a keyring, because a TCTI can name a command to run.
     private static let variables = ["TPM2OPENSSL_TCTI", "TPM2OPENSSL_PARENT_AUTH", "OPENSSL_MODULES"]
 
     static func make() async throws -> SealLabel.Source {
         let key = try await openssl(["genpkey"] + provider + ["-algorithm", "EC", "-pkeyopt", "group:P-256"]).revealed
-        // The query only prefers the TPM.
+        // The property query only prefers the TPM provider, so OpenSSL may have generated a software key.
         guard key.hasPrefix("-----BEGIN TSS2 ") else {
             throw CommandFailure(description: "this TPM makes no keys on the curve P-256; use another seal")
         }
@@ -29,27 +31,27 @@ enum TPMSeal {
         return SealKey(key: try await openssl(arguments, SecretBytes(utf8: key), SecretBytes(utf8: peer)))
     }
 
-    /// - Parameter inputs: Its files from descriptor 4 on.
+    /// - Parameter inputs: Passed to the process as in-memory files, starting at descriptor 4.
     private static func openssl(_ arguments: [String], _ inputs: SecretBytes...) async throws -> SecretBytes {
-        let output = try OpenFile.inMemory()
+        let output = try OwnedDescriptor.inMemory()
         var process = WatchedProcess(command: [program] + arguments + ["-out", "/dev/fd/3"])
-        process.environment = ["TSS2_LOG=all+none"] + variables.compactMap { name in Variables.text(name).map { "\(name)=\($0)" } }
-        process.files = try [output] + inputs.map { try OpenFile.inMemory([$0]) }
+        process.environment = ["TSS2_LOG=all+none"] + variables.compactMap { name in EnvironmentVariables.text(name).map { "\(name)=\($0)" } }
+        process.files = try [output] + inputs.map { try OwnedDescriptor.inMemory([$0]) }
         let run = try await process.run(ProcessTimer(.seconds(20)))
-        var bytes = output.beginning
+        var bytes = output.leadingBytes
         defer { bytes.withUnsafeMutableBytes { wipe($0) } }
-        guard run.ending == .exited(0), !bytes.isEmpty else { throw CommandFailure(description: reason(run)) }
+        guard run.exitStatus == .exited(0), !bytes.isEmpty else { throw CommandFailure(description: failureReason(run)) }
         return SecretBytes(copying: bytes.span.bytes)
     }
 
-    private static func reason(_ run: WatchedProcess.Run) -> String {
-        if run.ending == .timeIsUp { return "the TPM does not answer" }
+    private static func failureReason(_ run: WatchedProcess.RunResult) -> String {
+        if run.exitStatus == .timedOut { return "the TPM does not answer" }
         let lines = run.lines
         if lines.contains(where: { $0.contains("DSO support") }) { return "OpenSSL has no provider for a TPM; install the package tpm2-openssl" }
         if lines.contains(where: { $0.contains("unable to load provider") }) {
             return "no TPM can be reached; let the node open /dev/tpmrm0, or name the TPM in its variable TPM2OPENSSL_TCTI"
         }
-        let words = lines.first { $0.contains("tpm:") } ?? lines.first ?? ""
-        return "the TPM refuses; it may be another one, cleared, or locked out (\(words.split(separator: ":").last ?? ""))"
+        let errorLine = lines.first { $0.contains("tpm:") } ?? lines.first ?? ""
+        return "the TPM refuses; it may be another one, cleared, or locked out (\(errorLine.split(separator: ":").last ?? ""))"
     }
 }

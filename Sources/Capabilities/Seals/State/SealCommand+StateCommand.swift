@@ -6,7 +6,7 @@ internal import Raft
 package import State
 
 extension State.Command {
-    /// The mutation's account plays no part.
+    /// Seal commands ignore the mutation's account.
     static func seals(_ command: SealCommand) -> Self { Self(command) }
 }
 
@@ -22,23 +22,23 @@ extension SealCommand: StateCommand {
 
     package var level: FeatureLevel {
         switch self {
-        case .own, .addShared, .removeShared, .close: .v0_6
+        case .setOwn, .addShared, .removeShared, .close: .v0_6
         }
     }
 
     package func effects(in schema: Schema) -> CommandEffects { .none }
     package var revocation: Revocation? { nil }
-    package var claimsPresent: Bool { true }
+    package var requiresConfirmedTime: Bool { true }
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
-    package func protection(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
 
-    package func noteActs(of outcome: Outcome, in transition: inout Transition) {
+    package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
         switch self {
-        case .own(let node, _): transition.note("SealRegistered", ["node": "\(node)"])
+        case .setOwn(let node, _): transition.recordSystemEvent("SealRegistered", ["node": "\(node)"])
         case .addShared, .removeShared, .close: break
         }
     }
 
-    package func record(_ outcome: Outcome, in fields: inout AuditFields) {}
+    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }

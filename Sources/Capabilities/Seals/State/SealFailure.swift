@@ -11,7 +11,7 @@ package enum SealFailure: Error, Hashable, Sendable {
 }
 
 extension SealFailure: StateRefusal {
-    /// The first byte is that of a ``ClusterFailure``.
+    /// Each tag shares its first byte with those of ``ClusterFailure``.
     private enum Tag: UInt16, CaseIterable {
         case lastSeal = 0x1514
         case sealNameTaken = 0x1515

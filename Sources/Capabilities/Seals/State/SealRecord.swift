@@ -2,37 +2,39 @@ package import Keyring
 package import Raft
 import State
 
-/// What changes the ``SealRecord``.
+/// A change to the ``SealRecord``.
 package enum SealCommand: Equatable, Sendable {
-    /// All seals that this node has of its own.
-    case own(NodeID, [Seal])
+    /// Replaces the list of that node's own (unshared) seals.
+    case setOwn(NodeID, [Seal])
     case addShared(Seal)
     case removeShared(name: String)
-    /// Closes the nodes that the cluster has now.
+    /// Closes all nodes that are currently in the cluster.
     case close(number: UInt64)
 }
 
-/// The seals of a cluster. A node's keyring file says which are its own; this record says which are shared, and the files follow it.
+/// The seals of a cluster. A node's keyring file is authoritative for its own seals. This record is authoritative for
+/// the shared seals, and the files are synced to it.
 package struct SealRecord: Equatable, Sendable {
     package var shared: [Seal] = []
-    /// For snapshots, which the seal of any node opens. A node is missing until it has told them.
+    /// Each node's own seals, kept so that any node's seal can open a snapshot. A node is absent until it has reported
+    /// its seals.
     package var own: [NodeID: [Seal]] = [:]
-    /// Of the last `conclave operator close`. Numbers grow.
-    package var closing: UInt64 = 0
-    /// Those that it was meant for, whether or not they were opened since.
+    /// The number of the last `conclave operator close`. Close numbers only increase.
+    package var closeNumber: UInt64 = 0
+    /// The nodes that the last close applied to, whether or not they have been reopened since.
     package var closedNodes: [NodeID] = []
 
     package init() {}
 
-    /// By ascending node.
+    /// ``setOwnSeals``, sorted by node ID.
     package var ownInOrder: [(node: NodeID, seals: [Seal])] { own.sorted { $0.key < $1.key }.map { ($0.key, $0.value) } }
     package var all: [Seal] { shared + ownInOrder.flatMap(\.seals) }
 
-    /// - Parameter nodes: The active ones.
-    func changed(by command: SealCommand, nodes: [NodeID]) throws(SealFailure) -> SealRecord {
+    /// - Parameter nodes: The active nodes.
+    func applying(by command: SealCommand, nodes: [NodeID]) throws(SealFailure) -> SealRecord {
         var record = self
         switch command {
-        case .own(let node, let seals):
+        case .setOwn(let node, let seals):
             guard seals.count <= Seal.countMax else { throw .tooManySeals }
             record.own[node] = seals
         case .addShared(let seal):
@@ -41,10 +43,10 @@ package struct SealRecord: Equatable, Sendable {
             record.shared.append(seal)
         case .removeShared(let name): record.shared.removeAll { $0.label.name == name }
         case .close(let number):
-            record.closing = max(closing, number)
+            record.closeNumber = max(closeNumber, number)
             record.closedNodes = nodes
         }
-        if record.shared.isEmpty, let bare = nodes.first(where: { record.own[$0] == [] }) { throw .lastSeal(bare) }
+        if record.shared.isEmpty, let nodeWithoutSeals = nodes.first(where: { record.own[$0] == [] }) { throw .lastSeal(nodeWithoutSeals) }
         return record
     }
 }

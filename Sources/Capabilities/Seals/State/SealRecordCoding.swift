@@ -12,7 +12,7 @@ extension SealRecord {
             $0.write($1.node.raw)
             $0.write(seals: $1.seals)
         }
-        writer.write(closing)
+        writer.write(closeNumber)
         writer.write(list: closedNodes) { $0.write($1.raw) }
         return writer
     }
@@ -26,7 +26,7 @@ extension SealRecord {
                 let node = NodeID(try reader.number())
                 record.own[node] = try reader.seals()
             }
-            record.closing = try reader.number()
+            record.closeNumber = try reader.number()
             record.closedNodes = try reader.list { reader throws(DecodingFailure) in NodeID(try reader.number()) }
             return record
         }
@@ -44,7 +44,7 @@ private enum SealCommandTag: UInt8 {
 extension ByteWriter {
     mutating func write(_ command: SealCommand) {
         switch command {
-        case .own(let node, let seals):
+        case .setOwn(let node, let seals):
             write(SealCommandTag.own.rawValue)
             write(node.raw)
             write(seals: seals)
@@ -67,7 +67,7 @@ extension ByteReader {
     mutating func sealCommand() throws(DecodingFailure) -> SealCommand {
         guard let tag = SealCommandTag(rawValue: try number()) else { throw .unknownValue }
         switch tag {
-        case .own: return .own(NodeID(try number()), try seals())
+        case .own: return .setOwn(NodeID(try number()), try seals())
         case .addShared: return .addShared(try seal())
         case .removeShared: return .removeShared(name: try text())
         case .close: return .close(number: try number())

@@ -3,18 +3,18 @@ package import LMDB
 package import Raft
 package import State
 
-/// What seals add to the replicated state: one row of the table `cluster`.
+/// The replicated state of seals: one row of the `cluster` table.
 enum SealsState {
     static let description = StateDescription(commands: [SealCommand.self], refusals: [SealFailure.self])
 }
 
 extension StateKeys {
-    /// Of the ``SealRecord``.
+    /// The key of the ``SealRecord`` row.
     static let seals = ShortBytes { $0.write(raw: "seals".utf8.span.bytes) }
 }
 
-/// An observer that keeps something of its own about the seals of nodes.
-package protocol SealFollower: StateObserver {
-    /// The ``SealRecord`` has all of that node's own seals from now on. Part of `apply`.
+/// An observer that maintains its own state about the seals of nodes.
+package protocol SealObserver: StateObserver {
+    /// Called during `apply`, once the ``SealRecord`` holds all of that node's own seals.
     func sealsWereReported(by node: NodeID, in transition: inout Transition, _ txn: inout WriteTransaction) throws
 }

@@ -20,10 +20,10 @@ extension Transition {
     mutating func execute(_ command: SealCommand, in txn: inout WriteTransaction) throws -> Outcome {
         var record = try store.seals(in: txn)
         let nodes = try store.activeNodes(in: txn)
-        do throws(SealFailure) { record = try record.changed(by: command, nodes: nodes) } catch { throw StoreFailure.refusal(error) }
+        do throws(SealFailure) { record = try record.applying(by: command, nodes: nodes) } catch { throw StoreFailure.refusal(error) }
         try seal(tables.cluster, key: StateKeys.seals.span.bytes, plaintext: record.encode().span.bytes, in: &txn)
-        guard case .own(let node, _) = command else { return .done }
-        for case let follower as any SealFollower in store.schema.observers { try follower.sealsWereReported(by: node, in: &self, &txn) }
+        guard case .setOwn(let node, _) = command else { return .done }
+        for case let observer as any SealObserver in store.schema.observers { try observer.sealsWereReported(by: node, in: &self, &txn) }
         return .done
     }
 }

@@ -8,28 +8,30 @@ package import State
 
 internal import struct Raft.NodeID
 
-/// Closes running nodes. Those that answer are told directly, which takes no majority. The others find the closing in the log.
+/// Closes running nodes. Reachable nodes are notified directly, which needs no quorum. The others find the close
+/// command in the log.
 package struct NodeCloser: Sendable {
-    /// How long the log gets to take a closing, before the nodes close that could commit it.
-    private static let recordingMilliseconds: UInt64 = 1_000
-    /// A number that is further ahead, in milliseconds, is of a wrong clock.
-    private static let clockDifferenceMax: UInt64 = 600_000
+    /// How long to wait for the close command to commit before closing the nodes that are needed to commit it.
+    private static let commitTimeoutMilliseconds: UInt64 = 1_000
+    /// A close number that is more than this many milliseconds ahead is assumed to come from a wrong clock.
+    private static let clockSkewMillisecondsMax: UInt64 = 600_000
 
-    let closing: Closing
+    let closing: CloseMarker
     private let store: StateStore
     private let trail: Trail?
     private let process: ProcessEvents
     private let logger: Logger
 
-    package init(closing: Closing, store: StateStore, trail: Trail?, process: ProcessEvents, logger: Logger) {
+    package init(closing: CloseMarker, store: StateStore, trail: Trail?, process: ProcessEvents, logger: Logger) {
         (self.closing, self.store, self.trail, self.process, self.logger) = (closing, store, trail, process, logger)
     }
 
-    /// Closes the others, and marks this node as closed. It stops by ``stopIfClosed()``, when the operator has his answer.
+    /// Closes the other nodes, and marks this node as closed. This node stops later, in ``stopIfClosed()``, once the
+    /// operator has the response.
     func closeAll(_ member: ClusterMember) async throws -> ClosingReport {
-        let number = max(Closing.numberNow, try store.seals().closing + 1)
-        let isClosedHere = mark(number)
-        let isRecorded = await record(number, member)
+        let number = max(CloseMarker.currentCloseNumber, try store.seals().closeNumber + 1)
+        let isClosedHere = markClosed(number)
+        let isRecorded = await commitClose(number, member)
         let nodes = ((try? store.nodes()) ?? []).filter { $0.state == .active }.map(\.id)
         let answers = nodes.map { id in Task { id == member.node.id ? isClosedHere : await member.close(id, closing: number) } }
         var report = ClosingReport(closed: [], notClosed: [], recorded: isRecorded)
@@ -39,46 +41,47 @@ package struct NodeCloser: Sendable {
         return report
     }
 
-    private func record(_ number: UInt64, _ member: ClusterMember) async -> Bool {
+    private func commitClose(_ number: UInt64, _ member: ClusterMember) async -> Bool {
         Task { _ = try? await member.change(.seals(.close(number: number))) }
-        for _ in 0..<Self.recordingMilliseconds / 10 {
-            if let record = try? store.seals(), record.closing >= number { return true }
+        for _ in 0..<Self.commitTimeoutMilliseconds / 10 {
+            if let record = try? store.seals(), record.closeNumber >= number { return true }
             try? await Task.sleep(for: .milliseconds(10))
         }
         return false
     }
 
-    /// Closes this node, and says whether it will stay so.
+    /// Closes and stops this node. Returns false, without stopping, if the closed status could not be persisted.
     package func close(_ number: UInt64) -> Bool {
-        guard mark(number) else { return false }
+        guard markClosed(number) else { return false }
         process.stop(.closed)
         return true
     }
 
     func stopIfClosed() { if closing.state.isClosed { process.stop(.closed) } }
 
-    private func mark(_ number: UInt64) -> Bool {
+    private func markClosed(_ number: UInt64) -> Bool {
         do { try closing.close(number) } catch {
             logger.error("the node cannot be closed; stop it", metadata: ["error": "\(error)"])
             return false
         }
-        if let trail, trail.recording.isOn { trail.note(AuditFields(.act, "NodeClosed").with(.ok)) }
+        if let trail, trail.recording.isOn { trail.recordEvent(AuditFields(.act, "NodeClosed").with(.ok)) }
         return true
     }
 
-    /// Looks for a closing that this node has missed, until it is cancelled.
+    /// Polls the replicated state for a close that this node has missed. Runs until cancelled.
     func watch(as node: NodeID, by clock: ClusterClock) async {
-        var settled = closing.state.number
+        var handledNumber = closing.state.number
         repeat {
             guard let record = try? store.seals() else { continue }
             if let now = clock.trustedNow {
-                let latest = max(UInt64(now.millisecondsSince1970), record.closing)
-                if settled > latest + Self.clockDifferenceMax, (try? closing.lower(to: latest)) != nil { settled = latest }
+                let latest = max(UInt64(now.millisecondsSince1970), record.closeNumber)
+                if handledNumber > latest + Self.clockSkewMillisecondsMax, (try? closing.lowerNumber(to: latest)) != nil { handledNumber = latest }
             }
-            guard record.closing > settled, record.closedNodes.contains(node) else { continue }
-            // Whoever closes is about to ask, and wants an answer.
-            if Closing.numberNow &- record.closing < 2 * Self.recordingMilliseconds { continue }
-            if record.closing <= closing.state.number || close(record.closing) { settled = record.closing }
+            guard record.closeNumber > handledNumber, record.closedNodes.contains(node) else { continue }
+            // A very recent close is left to the initiating node, which is about to send its request and needs a
+            // response.
+            if CloseMarker.currentCloseNumber &- record.closeNumber < 2 * Self.commitTimeoutMilliseconds { continue }
+            if record.closeNumber <= closing.state.number || close(record.closeNumber) { handledNumber = record.closeNumber }
         } while (try? await Task.sleep(for: .milliseconds(100))) != nil
     }
 }

@@ -4,15 +4,15 @@ internal import Operator
 internal import State
 
 extension SealTask {
-    /// What the last trials have shown, and where this node's seal keys lie.
+    /// Reports seals that failed their last test, and a seal key that is stored in the data directory.
     func findings() -> [Finding] {
-        let (node, seals, trials) = ("node \(member.node.id)", store.keyring.seals, lastTrials)
-        let failed = trials.filter { $0.problem != nil }
+        let (node, seals, results) = ("node \(member.node.id)", store.keyring.seals, lastTestResults)
+        let failed = results.filter { $0.problem != nil }
         let isLocked = failed.count == seals.count
-        var findings = failed.map { trial in
+        var findings = failed.map { result in
             Finding(
-                "seal-failing", isLocked ? .critical : .warning, subject: "seal \(trial.name) of \(node)",
-                text: "The seal would not open the node now: \(trial.problem ?? ""). "
+                "seal-failing", isLocked ? .critical : .warning, subject: "seal \(result.name) of \(node)",
+                text: "The seal would not open the node now: \(result.problem ?? ""). "
                     + (isLocked ? "No other seal would: do not restart the node." : "A restart depends on the other seals.")
                     + " Fix the cause, then test the seal.",
                 advice: "conclave operator seal test --data-dir ITS_DIRECTORY")
@@ -21,8 +21,8 @@ extension SealTask {
             findings.append(
                 Finding(
                     "seal-key-with-data", .advice, subject: node,
-                    text: "The key of the seal '\(seal.label.name)' lies in the data directory. Whoever copies that directory can read every secret, "
-                        + "and a lost disk takes the key of the snapshots along. Choose a FILE on another volume.",
+                    text: "The key of the seal '\(seal.label.name)' is in the data directory. Anyone who copies that directory can read every secret, "
+                        + "and losing the disk also loses the key of the snapshots. Choose a FILE on another volume.",
                     advice: "conclave operator seal add file FILE --name outside --data-dir ITS_DIRECTORY"
                         + " && conclave operator seal remove \(seal.label.name) --data-dir ITS_DIRECTORY"))
         }

@@ -11,42 +11,42 @@ package import Processes
 internal import Synchronization
 internal import Telemetry
 
-/// A node that waits for its keys. It hears its operator and answers health checks.
-/// For clients and other nodes it is down: its TLS key is sealed, too.
+/// A node that is waiting for its keys. It serves the admin socket and health checks. To clients and other nodes it is
+/// down, because its TLS key is sealed too.
 package final class SealedNode: Sendable {
-    private static let pauseMax = Swift.Duration.seconds(10)
+    private static let backoffMax = Swift.Duration.seconds(10)
     private static let recordCountMax = 1_000
 
     private struct State {
         var isClosed: Bool
         var shares: ShareCollector
         var keyring: Keyring?
-        /// For the audit trail, which cannot be written without the keys.
+        /// Audit records are buffered here, because the trail cannot be written without the keys.
         var records: [AuditRecord] = []
     }
 
     private let sealed: SealedKeyring
-    private let keys: SealKeys
-    private let closing: Closing
-    private let findings: FindingBoard
-    private let finding = Finding.sealedHere(since: WallClock.now)
+    private let keys: SealKeyProvider
+    private let closing: CloseMarker
+    private let findings: FindingRegistry
+    private let finding = Finding.localNodeSealed(since: WallClock.now)
     private let logger: Logger
-    private let pair = SealKey.random()
+    private let shareTransportKey = SealKey.random()
     private let state: Mutex<State>
 
-    package init(_ sealed: SealedKeyring, keys: SealKeys, closing: Closing, findings: FindingBoard, logger: Logger) {
+    package init(_ sealed: SealedKeyring, keys: SealKeyProvider, closing: CloseMarker, findings: FindingRegistry, logger: Logger) {
         (self.sealed, self.keys, self.closing, self.findings, self.logger) = (sealed, keys, closing, findings, logger)
         state = Mutex(State(isClosed: closing.state.isClosed, shares: ShareCollector(for: sealed.labels)))
     }
 
-    /// - Returns: Nil when the node is told to stop before.
+    /// - Returns: Nil if the process is told to stop before the node opens.
     package func wait(_ process: ProcessEvents) async throws -> (keyring: Keyring, records: [AuditRecord])? {
-        let trying = Task { await keepTrying() }
-        defer { trying.cancel() }
+        let unsealTask = Task { await retryUnseal() }
+        defer { unsealTask.cancel() }
         while !process.isStopping {
             try await Task.sleep(for: .milliseconds(50))
             let keyring = state.withLock { $0.keyring }
-            findings.note(keyring == nil ? [finding] : [], by: "seal", at: WallClock.now)
+            findings.update(keyring == nil ? [finding] : [], by: "seal", at: WallClock.now)
             if let keyring { return (keyring, state.withLock { $0.records }) }
         }
         return nil
@@ -65,29 +65,29 @@ package final class SealedNode: Sendable {
 
     private var report: SealState {
         state.withLock {
-            SealState(status: $0.keyring != nil ? .opening : $0.isClosed ? .closed : .sealed, shares: $0.shares.progress, recipient: pair.recipient)
+            SealState(status: $0.keyring != nil ? .opening : $0.isClosed ? .closed : .sealed, shares: $0.shares.progress, recipient: shareTransportKey.recipient)
         }
     }
 
-    /// However long it takes. The log hears of each new reason.
-    private func keepTrying() async {
-        var (pause, said) = (Swift.Duration.milliseconds(250), "")
+    /// Tries the seals with backoff for as long as the node is sealed. Logs a failure only when its reason changes.
+    private func retryUnseal() async {
+        var (backoff, lastReason) = (Swift.Duration.milliseconds(250), "")
         while report.status == .sealed, !Task.isCancelled {
             do throws(CommandFailure) {
                 let (keyring, seal) = try await keys.open(sealed, by: sealed.labels)
-                state.withLock { if !$0.isClosed { take(keyring, from: seal, &$0) } }
+                state.withLock { if !$0.isClosed { finishOpening(keyring, from: seal, &$0) } }
             } catch {
-                if error.description != said, !Task.isCancelled {
+                if error.description != lastReason, !Task.isCancelled {
                     logger.warning("the node is sealed, and waits for a seal or for 'conclave operator open'", metadata: ["reason": "\(error)"])
                 }
-                (pause, said) = (min(pause * 2, Self.pauseMax), error.description)
-                try? await Task.sleep(for: pause)
+                (backoff, lastReason) = (min(backoff * 2, Self.backoffMax), error.description)
+                try? await Task.sleep(for: backoff)
             }
         }
         if report.status == .closed { logger.warning("the node is closed, and waits for 'conclave operator open'") }
     }
 
-    private func take(_ keyring: Keyring, from seal: String, _ state: inout State) {
+    private func finishOpening(_ keyring: Keyring, from seal: String, _ state: inout State) {
         guard state.keyring == nil else { return }
         let numbers = state.shares.progress.flatMap { $0.seal == seal ? $0.entered.map { "\($0)" }.joined(separator: " ") : nil }
         let fields = AuditFields(.act, "NodeOpened", ["seal": seal, "shares": numbers]).with(.ok)
@@ -97,7 +97,7 @@ package final class SealedNode: Sendable {
         logger.notice("the node is opened", metadata: ["seal": "\(seal)"])
     }
 
-    // MARK: The operator
+    // MARK: Admin requests
 
     package func answer(_ line: Data, on channel: any Channel) async -> AdminHandler.Answer {
         if case .findings? = ClusterRequest(line: line) { return AdminHandler.Answer(json: StatusReport(findings: [finding])) }
@@ -111,11 +111,11 @@ package final class SealedNode: Sendable {
             state.records.append(AuditRecord(fields, at: WallClock.milliseconds))
         }
         do {
-            let opened = try await carryOut(request)
+            let opened = try await execute(request)
             try state.withLock { state in
                 if opened != nil { try closing.open() }
                 record(nil, &state)
-                if let opened { take(opened.keyring, from: opened.seal, &state) }
+                if let opened { finishOpening(opened.keyring, from: opened.seal, &state) }
             }
             if case .list = request { return AdminHandler.Answer(json: sealed.labels.map { SealRow($0) }) }
             return AdminHandler.Answer(json: report)
@@ -132,12 +132,12 @@ package final class SealedNode: Sendable {
             description: "the node is \(status.rawValue); " + (status == .opening ? "try again" : "open it with: conclave operator open"))
     }
 
-    /// - Returns: The keys, if the request has opened them.
-    private func carryOut(_ request: SealRequest) async throws -> (keyring: Keyring, seal: String)? {
+    /// - Returns: The keyring and the seal's name, if the request has unsealed the keyring.
+    private func execute(_ request: SealRequest) async throws -> (keyring: Keyring, seal: String)? {
         switch request {
         case .list, .state: return nil
         case .open(nil): return try await keys.open(sealed, by: sealed.labels)
-        case .open(let share?): return try enter(share)
+        case .open(let share?): return try addShare(share)
         case .close:
             guard try close() else { throw refusal }
             throw CommandFailure(description: "this node is closed, but cannot tell other nodes without its keys; if one is open, run this there")
@@ -145,8 +145,8 @@ package final class SealedNode: Sendable {
         }
     }
 
-    private func enter(_ message: [UInt8]) throws -> (keyring: Keyring, seal: String)? {
-        guard let text = try? pair.decrypt(message, context: SealState.shareContext) else {
+    private func addShare(_ message: [UInt8]) throws -> (keyring: Keyring, seal: String)? {
+        guard let text = try? shareTransportKey.decrypt(message, context: SealState.shareContext) else {
             throw CommandFailure(description: "the node was restarted meanwhile; run the command again, and enter all shares")
         }
         let share = try Share(text: text)
@@ -155,15 +155,15 @@ package final class SealedNode: Sendable {
             return state.shares
         }
         guard let progress = shares.progress else { return nil }
-        logger.notice("a share was entered", metadata: ["progress": "\(progress.sentence)"])
+        logger.notice("a share was entered", metadata: ["progress": "\(progress.summary)"])
         return try shares.key.map { (try sealed.open(with: $0), progress.seal) }
     }
 
-    /// Forgets the shares, too. False if it comes too late.
+    /// Closes the node and discards the entered shares. Returns false if the node has already got its keys.
     private func close() throws -> Bool {
         try state.withLock { state in
             guard state.keyring == nil else { return false }
-            try closing.close(Closing.numberNow)
+            try closing.close(CloseMarker.currentCloseNumber)
             state.isClosed = true
             state.shares = ShareCollector(for: sealed.labels)
             return true

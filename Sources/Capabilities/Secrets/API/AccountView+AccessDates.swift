@@ -3,26 +3,27 @@ internal import NIOCore
 internal import State
 
 extension ReplicatedState {
-    /// Where reads leave their day.
+    /// Collects the days on which secrets are read.
     var accessRecorder: AccessRecorder { component(AccessRecorder.self) }
 }
 
-/// `LastAccessedDate`. Answers show stored dates only, so a date that one node has shown is shown by every node from then on.
+/// `LastAccessedDate`. Responses show only stored dates, so once one node has shown a date, every node shows it.
 extension AccountView {
-    /// How long an answer waits for this node's latest reads to be stored. After that it goes without them.
-    private static let accessDatesPatience = TimeAmount.seconds(2)
+    /// How long a response waits for this node's latest reads to be stored. After that it is sent without them.
+    private static let accessDatesTimeout = TimeAmount.seconds(2)
 
-    /// The same, once queries show every access date that a node may have shown, and those of the reads at this node.
+    /// Returns this view once queries see every access date that any node may have shown, and the dates of this node's
+    /// reads.
     ///
     /// - Parameter secret: Nil for all secrets of the account.
     func withAccessDates(of secret: SecretKey?) -> Reply<AccountView> {
-        current().flatMap { view in storeReads(of: secret).flatMap { _ in accessDatesVisible() }.map { _ in view } }
+        current().flatMap { view in flushAccessDates(of: secret).flatMap { _ in waitForAccessDates() }.map { _ in view } }
     }
 
-    private func storeReads(of secret: SecretKey?) -> Reply<Void> {
+    private func flushAccessDates(of secret: SecretKey?) -> Reply<Void> {
         guard cluster.accessRecorder.hasUnstoredReads(of: secret?.name, in: secret?.account ?? account) else { return .now(()) }
         let promise = eventLoop.makePromise(of: Void.self)
-        let timeout = eventLoop.scheduleTask(in: Self.accessDatesPatience) { promise.succeed() }
+        let timeout = eventLoop.scheduleTask(in: Self.accessDatesTimeout) { promise.succeed() }
         cluster.accessRecorder.flush {
             promise.succeed()
             timeout.cancel()
@@ -30,8 +31,8 @@ extension AccountView {
         return .later(promise.futureResult)
     }
 
-    /// While a full disk keeps the commit away, an old date is better than no answer.
-    private func accessDatesVisible() -> Reply<Void> {
+    /// Stops waiting if a full disk blocks the commit, since an old date is better than no response.
+    private func waitForAccessDates() -> Reply<Void> {
         if cluster.applier.areAccessDatesVisible { return .now(()) }
         let promise = eventLoop.makePromise(of: Void.self)
         cluster.applier.whenVisibleOrStalled(nil) { _ in promise.succeed() }

@@ -7,14 +7,15 @@ extension AccountView {
     /// The ARN of a secret of this account.
     package func arn(of secret: SecretReference) -> SecretARN { cluster.store.scope.arn(account: account, secret) }
 
-    /// Runs a query about one secret, once it sees everything that was acknowledged before this call.
+    /// Runs a query about one secret, once the local state includes every write that was acknowledged before this call.
     package func read<Value: Sendable>(
         _ secret: SecretKey, _ body: @escaping @Sendable (StateStore) throws -> Value
     ) throws(StateFailure) -> Reply<Value> {
         try read(secret.resource, body)
     }
 
-    /// The secret at `address`, scheduled for deletion or not, with its versions without labels if they are wanted.
+    /// Returns the secret at `address`, even if it is scheduled for deletion. `withDeprecated` also loads its
+    /// unlabelled versions.
     func find(_ address: SecretAddress, withDeprecated: Bool = false) throws(StateFailure) -> Reply<SecretRecord?> {
         try read(address.key) { store in try store.record(at: address, withDeprecated: withDeprecated) }
     }
@@ -36,7 +37,8 @@ extension AccountView {
         }
     }
 
-    /// A page of the account's secrets. It is searched off the event loop: a hundred records can have megabytes of tags.
+    /// Returns a page of the account's secrets. The search runs off the event loop, since a hundred records can hold
+    /// megabytes of tags.
     func list(_ query: ListQuery, where isWanted: @escaping @Sendable (SecretRecord) -> Bool) throws(StateFailure) -> Reply<ListPage> {
         let (cluster, eventLoop) = (cluster, eventLoop)
         let search: @Sendable (StateStore) throws -> ListPage = { store in try store.list(query, where: isWanted) }
@@ -46,20 +48,21 @@ extension AccountView {
     }
 }
 
-/// Changes of secrets: resolve, build the command, propose.
+/// Changes to secrets: resolve the secret, build the command, propose it.
 extension AccountView {
-    /// How often a command is built anew when its secret was deleted and made again while it was on its way.
+    /// Maximum attempts when the secret is deleted and recreated while the command is in flight.
     private static let attemptsMax = 3
 
     /// Proposes a command on the secret at `address`.
     ///
-    /// Whether the secret is there is for `apply` to say. So its reference is taken from this node's state as it is, without a round
-    /// through the cluster and without waiting for changes on their way, and looked for properly only if nothing is found or it proves to
-    /// be an old one.
+    /// `apply` decides whether the secret exists. The reference is therefore taken from this node's local state,
+    /// without a cluster round trip and without waiting for in-flight changes. A linearizable lookup happens only if
+    /// nothing is found or the reference proves stale.
     ///
-    /// - Parameter command: Builds it for the secret: name and ARN suffix. Called again if the secret has been replaced by another of its
-    ///   name in the meantime, for which nothing in the first command (an encrypted value, say) is good.
-    /// - Parameter known: The secret, if the caller has just looked at it.
+    /// - Parameter command: Builds the command for a secret's name and ARN suffix. Called again if the secret has
+    ///   meanwhile been replaced by another of the same name, for which the first command's content (such as an
+    ///   encrypted value) is invalid.
+    /// - Parameter known: The secret's reference, if the caller has just read it.
     package func change(
         _ address: SecretAddress, known: SecretReference? = nil, _ command: @escaping @Sendable (SecretReference) -> Command
     ) throws(StateFailure) -> Reply<Outcome> {

@@ -4,8 +4,8 @@ internal import Keyring
 internal import State
 
 extension AuditFields {
-    /// A secret as it was asked for: without a suffix, unless the caller gave one.
-    mutating func add(asked address: SecretAddress, in scope: ARNScope, isDenied: Bool = false) {
+    /// Records a secret as the caller named it: without an ARN suffix, unless the caller gave one.
+    mutating func add(requested address: SecretAddress, in scope: ARNScope, isDenied: Bool = false) {
         let (account, name, suffix) = (address.key.account.description, address.key.name.rawValue, address.suffix.map { "-" + $0.rawValue })
         add(.account, account)
         add(.secret, name)
@@ -16,11 +16,11 @@ extension AuditFields {
 }
 
 extension Call {
-    /// One of several secrets is not handed out.
+    /// Audits that one secret of a batch could not be returned.
     package func record(_ error: APIError, for secretID: String) {
         state.audit?.add { fields in
             guard let address = try? target(secretID).address else { return }
-            fields.add(asked: address, in: services.scope, isDenied: error.code == .accessDenied)
+            fields.add(requested: address, in: services.scope, isDenied: error.code == .accessDenied)
             fields.add(.detail, "failed=\(address.key.name.rawValue) (\(error.code.wire.type))")
         }
     }

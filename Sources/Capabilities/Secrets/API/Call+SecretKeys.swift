@@ -5,42 +5,46 @@ package import Keyring
 package import Policies
 package import State
 
-/// What Secrets Manager does with KMS keys in its caller's name, with its errors (behaviour section 5, kms-api.md section 10).
+/// How Secrets Manager uses KMS keys on its caller's behalf, and the errors that result (behaviour section 5,
+/// kms-api.md section 10).
 extension Call {
-    /// AWS tries a key that a secret is to get with this in the place of a version.
-    package static let trial = VersionID("RequestToValidateKeyAccess")
+    /// The placeholder version ID that AWS uses to validate access to a key before assigning it to a secret.
+    package static let keyValidationVersionID = VersionID("RequestToValidateKeyAccess")
 
-    /// What a `KmsKeyId` names that a secret is to get. Call it behind ``current()``.
+    /// Resolves and validates the `KmsKeyId` to be assigned to a secret. Call it after ``current()``.
     ///
-    /// - Parameter former: The mere name that the secret has, which may be given again.
+    /// - Parameter legacyKeyID: The secret's existing legacy key ID, which may be given again even though it names no
+    ///   key.
     /// - Returns: Nil for the default key.
-    package func checkedKey(named text: String, for secret: SecretARN, former: String? = nil) throws(APIError) -> LoadedKey? {
+    package func validatedKey(named text: String, for secret: SecretARN, legacyKeyID: String? = nil) throws(APIError) -> LoadedKey? {
         guard !text.isEmpty else { return nil }
         let name = try? keyName(text, in: secret.account)
         let found: LoadedKey
         do throws(APIError) {
             found = try key(named: text, in: secret.account)
-            // That key serves parameters alone.
+            // Parameter Store's default key cannot be used for secrets.
             if found.id.isParameterDefault { throw APIError(key: (name ?? .key(found.id)).notFound(in: services.scope)) }
         } catch {
             guard error.code == .kms(.notFound) else { throw error }
-            let level = try store.ask { try $0.level() }
-            if level < .v0_6 || text == former { return nil }
+            let level = try store.runQuery { try $0.level() }
+            if level < .v0_6 || text == legacyKeyID { return nil }
             guard name?.account ?? account == account else { throw .keyNotAllowed }
-            throw passOn(error, as: .invalidParameter, "The operation failed because of an invalid KMS key:")
+            throw wrapKMSError(error, as: .invalidParameter, "The operation failed because of an invalid KMS key:")
         }
         if found.id.isDefault, found.id.account == secret.account { return nil }
-        try requireThroughSecret([.generateDataKey, .decrypt], found, secret: secret, version: Self.trial, alias: name?.aliasName)
+        try requireKeyAccessViaSecret([.generateDataKey, .decrypt], found, secret: secret, version: Self.keyValidationVersionID, alias: name?.aliasName)
         switch found.failure {
         case nil: return found
         case .disabled?: throw APIError(.invalidParameter, "The operation failed because the specified KMS key is disabled.")
-        case let failure?: throw passOn(APIError(key: failure), as: .preconditionNotMet, "The operation failed because of the KMS key's state:")
+        case let failure?: throw wrapKMSError(APIError(key: failure), as: .preconditionNotMet, "The operation failed because of the KMS key's state:")
         }
     }
 
-    /// `secretsmanager:KmsKeyArn`: one ARN for a key, whatever the request calls it. The default key goes by that of its alias.
+    /// The value of `secretsmanager:KmsKeyArn`: one canonical ARN for a key, however the request names it. The default
+    /// key is represented by its alias's ARN.
     ///
-    /// So does a key behind an alias of an account that has no say in the call: a refusal must not tell of that account's aliases.
+    /// An alias of an account that is not involved in the call is not resolved either, so that a refusal reveals
+    /// nothing about that account's aliases.
     func keyARN(named text: String, for secret: SecretFacts?) throws(APIError) -> String {
         let (scope, owner) = (services.scope, secret?.account ?? account)
         guard let name = try? keyName(text, in: owner), name.account == account || name.account == owner && secret?.policy != nil,
@@ -49,57 +53,60 @@ extension Call {
         return key.id.isDefault ? scope.kmsARN(account: name.account, DefaultKey.alias) : key.arn
     }
 
-    /// What encrypts a version of a secret under its key, for a caller who may.
+    /// Checks that the caller may use the secret's key, and returns the key and the material that encrypt a new
+    /// version.
     package func encryption(under text: String, for secret: SecretARN, _ version: VersionID) throws(APIError) -> (
         key: LoadedKey, material: KeyMaterial
     ) {
         do throws(APIError) {
-            let writer = KeyDirectory.Writer(rights: try services.authorizer.rights(of: self), keyID: text, owner: secret.account)
+            let writer = KMSKeyCache.Writer(rights: try services.authorizer.rights(of: self), keyID: text, owner: secret.account)
             if let key = services.keys.key(allowedTo: writer) { return (key, try key.material()) }
             let name = try keyName(text, in: secret.account)
             guard let key = try services.keys.key(name) else { throw APIError(key: name.notFound(in: services.scope)) }
-            let isGeneral = try requireThroughSecret([.generateDataKey, .decrypt], key, secret: secret, version: version, alias: name.aliasName)
+            let isGeneral = try requireKeyAccessViaSecret([.generateDataKey, .decrypt], key, secret: secret, version: version, alias: name.aliasName)
             if isGeneral { services.keys.remember(key, allowedTo: writer) }
             return (key, try key.material())
         } catch {
-            throw passOn(error, as: .encryptionFailure, "Secrets Manager can't encrypt the secret value:")
+            throw wrapKMSError(error, as: .encryptionFailure, "Secrets Manager can't encrypt the secret value:")
         }
     }
 
-    /// What decrypts a version, for a caller who may; nil for the default key.
+    /// Checks that the caller may use a version's key, and returns the material that decrypts it; nil for the default
+    /// key.
     package func material(of stored: StoredVersion) throws(APIError) -> KeyMaterial? {
         guard let generation = KeyGeneration(reference: stored.keyReference) else {
-            try checkDefaultKey(called: stored.hasOwnKey ? nil : stored.kmsKeyID, of: stored.arn.account)
+            try checkDefaultKeyAccess(called: stored.hasOwnKey ? nil : stored.kmsKeyID, of: stored.arn.account)
             return nil
         }
         do throws(APIError) {
             let name = KeyName.key(generation.key)
             guard let key = try services.keys.key(name) else { throw APIError(key: name.notFound(in: services.scope)) }
-            try requireThroughSecret([.decrypt], key, secret: stored.arn, version: stored.versionID)
+            try requireKeyAccessViaSecret([.decrypt], key, secret: stored.arn, version: stored.versionID)
             return try key.material(generation)
         } catch {
-            throw undecryptable(error)
+            throw decryptionError(error)
         }
     }
 
-    /// The default key of an account is for its own callers (behaviour 2.2). Releases without KMS shared a secret that had any other name for it,
-    /// and such a secret stays shared.
-    package func checkDefaultKey(called name: String?, of owner: AccountID) throws(APIError) {
-        guard owner == account || !DefaultKey.isMeant(by: name) else { throw .defaultKeyOfOtherAccount }
+    /// Only an account's own callers may use its default key (behaviour 2.2). Releases without KMS allowed
+    /// cross-account access to a secret with any other key ID, and such a legacy secret stays accessible.
+    package func checkDefaultKeyAccess(called name: String?, of owner: AccountID) throws(APIError) {
+        guard owner == account || !DefaultKey.isIdentified(by: name) else { throw .defaultKeyOfOtherAccount }
     }
 
-    /// The caller hears no reason; the record of the call has it.
+    /// Requires that the caller may perform `actions` on the key through Secrets Manager. A denial gives the caller no
+    /// reason; the call's audit record has it.
     ///
-    /// - Returns: See ``KeyCheck/Verdict/isGeneral``.
+    /// - Returns: See ``KeyCheck/Verdict/isCacheable``.
     @discardableResult
-    package func requireThroughSecret(
+    package func requireKeyAccessViaSecret(
         _ actions: [Action], _ key: LoadedKey, secret: SecretARN, version: VersionID, alias: String? = nil
     ) throws(APIError) -> Bool {
         var isGeneral = true
-        let check = try check(key, KeyUse(secret: secret, version: version, alias: alias))
+        let check = try keyCheck(key, KeyUse(secret: secret, version: version, alias: alias))
         for action in actions {
             let verdict = try check.decide(action)
-            isGeneral = isGeneral && verdict.isGeneral
+            isGeneral = isGeneral && verdict.isCacheable
             if verdict.isAllowed { continue }
             state.audit?.add { $0.add(.detail, "keyRefused=\(action.name) on \(key.arn)") }
             throw .keyNotAllowed
@@ -107,14 +114,14 @@ extension Call {
         return isGeneral
     }
 
-    package func undecryptable(_ error: APIError) -> APIError {
-        passOn(error, as: .decryptionFailure, "Secrets Manager can't decrypt the secret value:")
+    package func decryptionError(_ error: APIError) -> APIError {
+        wrapKMSError(error, as: .decryptionFailure, "Secrets Manager can't decrypt the secret value:")
     }
 
-    /// An error of KMS inside one of Secrets Manager. Others stay as they are.
-    private func passOn(_ error: APIError, as code: APIError.Code, _ words: String) -> APIError {
+    /// Wraps a KMS error in a Secrets Manager error. Other errors are returned unchanged.
+    private func wrapKMSError(_ error: APIError, as code: APIError.Code, _ prefix: String) -> APIError {
         guard let inner = error.code.name(in: "kms") else { return error }
-        return APIError(code, "\(words) \(error.message ?? "null") \(KMS.origin(ofError: inner, in: requestID))")
+        return APIError(code, "\(prefix) \(error.message ?? "null") \(KMS.messageSuffix(forError: inner, in: requestID))")
     }
 }
 
@@ -123,11 +130,11 @@ extension APIError {
 }
 
 extension AccountView {
-    /// The same, whose writes are refused if the key has changed by the time they are applied.
+    /// Returns a view whose writes are refused if the key has changed by the time they are applied.
     package func relying(on key: LoadedKey?) -> AccountView {
         guard let key, permit?.accounts.contains(key.basis) != true else { return self }
         var view = self
-        view.permit = Permit(accounts: (permit?.accounts ?? []) + [key.basis], protection: permit?.protection)
+        view.permit = Permit(accounts: (permit?.accounts ?? []) + [key.basis], resourceFingerprint: permit?.resourceFingerprint)
         return view
     }
 }

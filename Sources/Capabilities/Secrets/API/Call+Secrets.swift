@@ -3,24 +3,25 @@ internal import Access
 internal import Keyring
 package import State
 
-/// What a `SecretId` points at, before anything is looked up.
+/// The parsed form of a `SecretId`, before any lookup.
 package enum SecretTarget: Sendable {
-    case here(SecretAddress)
-    /// It was looked for when it was decided about the call, and is not there. One that comes later was not decided about.
+    case local(SecretAddress)
+    /// The secret did not exist when the call was authorized. A secret created since then must not be used, because the
+    /// authorization did not cover it.
     case missing(SecretAddress)
-    /// A secret that cannot be in this cluster: another region or partition.
-    case elsewhere
+    /// A secret that cannot be in this cluster, because its ARN names another region or partition.
+    case otherRegion
 
-    /// Nil for one that is elsewhere.
+    /// Nil for a secret in another region or partition.
     package var address: SecretAddress? {
         switch self {
-        case .here(let address), .missing(let address): address
-        case .elsewhere: nil
+        case .local(let address), .missing(let address): address
+        case .otherRegion: nil
         }
     }
 }
 
-/// What operations do with secrets: ``AccountView``, with AWS's errors.
+/// Secret access for operations: wraps ``AccountView`` and converts failures to AWS's errors.
 extension Call {
     /// Reads a `SecretId` (behaviour 2.2).
     ///
@@ -28,24 +29,25 @@ extension Call {
     package func target(_ secretID: String) throws(APIError) -> SecretTarget {
         let identifier = SecretIdentifier(secretID, in: services.scope)
         guard identifier != .invalid else { throw .invalidName }
-        return identifier.address(for: account).map { .here($0) } ?? .elsewhere
+        return identifier.address(for: account).map { .local($0) } ?? .otherRegion
     }
 
     package func arn(of secret: SecretRecord) -> SecretARN { services.state.store.arn(of: secret) }
 
-    /// The secret, scheduled for deletion or not, with its versions without labels if they are wanted.
+    /// Returns the secret, even if it is scheduled for deletion. `withDeprecated` also loads its unlabelled versions.
     package func find(_ target: SecretTarget, withDeprecated: Bool = false) throws(APIError) -> Reply<SecretRecord?> {
-        guard case .here(let address) = target else { return .now(nil) }
-        return try awsErrors { () throws(StateFailure) in try state.find(address, withDeprecated: withDeprecated) }
+        guard case .local(let address) = target else { return .now(nil) }
+        return try withAPIErrors { () throws(StateFailure) in try state.find(address, withDeprecated: withDeprecated) }
     }
 
     /// The secret, which must exist.
     package func require(_ target: SecretTarget, withDeprecated: Bool = false) throws(APIError) -> Reply<SecretRecord> {
         let address = try address(target)
-        return try awsErrors { () throws(StateFailure) in try state.require(address, withDeprecated: withDeprecated) }
+        return try withAPIErrors { () throws(StateFailure) in try state.require(address, withDeprecated: withDeprecated) }
     }
 
-    /// The call, for an answer that shows `LastAccessedDate`: of its secret, or else of all. A stale read waits for nothing.
+    /// Returns this call once `LastAccessedDate` is up to date for its secret, or for all secrets if it names none. A
+    /// stale read does not wait.
     package func withAccessDates() -> Reply<Call> {
         guard staleRead == nil else { return .now(self) }
         let key = resource.as(SecretResource.self)?.target.address?.key
@@ -67,7 +69,7 @@ extension Call {
     /// The resource policy of the secret, which must exist and not be scheduled for deletion (behaviour 3.16).
     package func policy(_ target: SecretTarget) throws(APIError) -> Reply<StoredPolicy> {
         let address = try address(target)
-        return try awsErrors { () throws(StateFailure) in try state.policy(address) }
+        return try withAPIErrors { () throws(StateFailure) in try state.policy(address) }
     }
 
     /// Proposes a command on the secret: see ``AccountView/change(_:known:_:)``.
@@ -75,11 +77,11 @@ extension Call {
         _ target: SecretTarget, _ command: @escaping @Sendable (SecretReference) -> Command
     ) throws(APIError) -> Reply<Outcome> {
         let address = try address(target)
-        return try awsErrors { () throws(StateFailure) in try state.change(address, command) }
+        return try withAPIErrors { () throws(StateFailure) in try state.change(address, command) }
     }
 
     func address(_ target: SecretTarget) throws(APIError) -> SecretAddress {
-        guard case .here(let address) = target else { throw .secretNotFound }
+        guard case .local(let address) = target else { throw .secretNotFound }
         return address
     }
 }

@@ -1,4 +1,4 @@
 extension DeletionMode {
-    /// Days in which a secret can be restored, if the caller names none.
+    /// The recovery window, in days, if the caller specifies none.
     package static let windowDaysDefault: UInt8 = 30
 }

@@ -7,7 +7,7 @@ package import Policies
 package import State
 
 /// GetSecretValue (behaviour 3.2): the hot path.
-package enum GetSecretValue: ReadOperation, SecretNaming {
+package enum GetSecretValue: ReadOperation, SecretIDOperation {
     package typealias Output = ByteBuffer
 
     package static let name = "GetSecretValue"
@@ -43,7 +43,8 @@ package enum GetSecretValue: ReadOperation, SecretNaming {
 }
 
 extension VersionSelector {
-    /// A call has one stage, so that conditions for one value and for several can ask for it.
+    /// Returns the selector's value for a condition key. The stage is a single value, so that both single-valued and
+    /// set operators can test it.
     func condition(_ key: ConditionKey) -> ContextValue? {
         switch key {
         case .known(.versionID): id.map { .text($0.rawValue) }
@@ -57,16 +58,17 @@ extension Action {
     static let getSecretValue = Action("secretsmanager:GetSecretValue")
 }
 
-/// A value with its version, as GetSecretValue answers: an entry of BatchGetSecretValue's answer.
+/// A value and its version, in the shape of GetSecretValue's response. Used for the entries of BatchGetSecretValue's
+/// response.
 package struct SecretValueOutput: OutputStructure {
     package let arn: String
     package let name: String
     package let versionID: String
     package let kind: ValueKind
     package let value: SecretBytes
-    /// Sorted; empty for a version without labels, whose VersionStages are absent.
+    /// Sorted. Empty for an unlabelled version, whose VersionStages member is omitted.
     package let labels: [StagingLabel]
-    /// Of the version, not of the secret.
+    /// When the version was created, not the secret.
     package let createdAt: Timestamp
 
     package func write(to json: inout JSONWriter) {
@@ -82,7 +84,7 @@ package struct SecretValueOutput: OutputStructure {
 }
 
 extension SecretValueOutput {
-    package init(_ value: OpenValue) {
+    package init(_ value: DecryptedValue) {
         let stored = value.stored
         self.init(
             arn: stored.arn.description, name: stored.arn.name.rawValue, versionID: stored.versionID.rawValue, kind: stored.kind, value: value.bytes,
@@ -90,11 +92,12 @@ extension SecretValueOutput {
     }
 }
 
-/// Room for the value as base64, and for a text in which one character in three needs an escape; more makes the buffer grow once.
+/// Estimates the response size: enough for the value in base64, or for text in which one character in three needs an
+/// escape. Anything larger makes the buffer grow once.
 private func answerByteCountHint(name: String, valueByteCount: Int) -> Int { 328 + 2 * name.utf8.count + valueByteCount / 3 * 4 }
 
 extension JSONWriter {
-    /// The members before the value, and the value's name.
+    /// Writes the members that precede the value, and the name of the value's member.
     fileprivate mutating func beginValue(arn: String, name: String, versionID: String, _ kind: ValueKind) {
         member("ARN", arn)
         member("Name", name)

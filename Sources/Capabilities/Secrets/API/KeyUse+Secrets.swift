@@ -2,11 +2,11 @@ package import KMS
 internal import State
 
 extension KeyUse {
-    /// Secrets Manager uses the key for a version of a secret, in the caller's name.
+    /// Describes Secrets Manager's use of a key for one version of a secret, on the caller's behalf.
     ///
-    /// - Parameter alias: By which the key was named.
+    /// - Parameter alias: The alias by which the key was named, if any.
     package init(secret: SecretARN, version: VersionID, alias: String? = nil) {
-        let secretsManager = Via("secretsmanager", in: secret.region) {
+        let secretsManager = ViaService("secretsmanager", in: secret.region) {
             EncryptionContext([
                 Tag(key: TagKey("SecretARN"), value: secret.description), Tag(key: TagKey("SecretVersionId"), value: version.rawValue),
             ])

@@ -3,29 +3,31 @@ package import Policies
 package import State
 internal import Synchronization
 
-/// What decides about a secret, beside its caller. A class, so that handing it on copies one reference: that happens at every read.
+/// The attributes of a secret that authorization depends on. A class, because it is passed around on every read and
+/// that should copy only one reference.
 package final class SecretFacts: ResourceAttributes, Sendable {
     package let arn: String
     package let name: ResourceName
     let account: AccountID
     let region: String
-    /// Of a secret that another company's service keeps.
+    /// The secret's `Type`, which is set if a third-party service manages it.
     let type: String?
     private let tags: [Tag]
-    /// The values by key in lower case, once a policy has asked: the case of tag keys does not count in policies.
+    /// Tag values by lower-cased key, built on first use. Tag keys are case-insensitive in policies.
     private let tagValues = Mutex<[String: [String]]?>(nil)
     package let policy: Policy?
     let rotationFunction: String?
 
-    /// - Parameter policy: What the secret's own policy means.
+    /// - Parameter policy: The secret's parsed resource policy.
     convenience init(_ stored: SecretProtection, _ policy: Policy?) {
         self.init(
             arn: stored.arn.description, account: stored.arn.account, region: stored.primaryRegion, type: stored.type,
             tags: stored.tags, policy: policy, rotationFunction: stored.rotationFunction)
     }
 
-    /// That of a secret which is not there, as if it were, without tags and without a policy. Its suffix is one that wildcards cover and nobody can
-    /// have named: so whoever would be refused if the secret were there is refused, in the same words.
+    /// Creates stand-in attributes, without tags or policy, for a secret that does not exist. Its suffix matches
+    /// wildcards but no explicit ARN. A caller who would be denied if the secret existed is thus denied with the same
+    /// message.
     package convenience init(missing address: SecretAddress, in scope: ARNScope) {
         let (account, name) = (address.key.account, address.key.name.rawValue)
         let suffix = address.suffix?.rawValue ?? ResourceName.unknownSuffix
@@ -38,7 +40,7 @@ package final class SecretFacts: ResourceAttributes, Sendable {
         arn: String, account: AccountID, region: String, type: String?, tags: [Tag], policy: Policy?, rotationFunction: String?
     ) {
         self.rotationFunction = rotationFunction
-        guard let name = ResourceName(arn: arn) else { preconditionFailure("the ARN of a secret is one") }
+        guard let name = ResourceName(arn: arn) else { preconditionFailure("a secret's ARN is always valid") }
         (self.arn, self.name, self.account, self.region, self.type, self.tags, self.policy) = (arn, name, account, region, type, tags, policy)
     }
 

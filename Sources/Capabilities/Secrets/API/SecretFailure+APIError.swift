@@ -2,7 +2,7 @@ package import API
 internal import Keyring
 
 extension SecretFailure: APIRefusal {
-    /// No `default`: a new refusal asks for its sentence.
+    /// This switch has no `default`, so that every new failure must be given a message.
     package var apiError: APIError {
         switch self {
         case .secretNotFound: .secretNotFound
@@ -23,9 +23,9 @@ extension SecretFailure: APIRefusal {
                 .invalidParameter,
                 "The parameter RemoveFromVersionId can't be empty. Staging label \(label) is currently attached to version \(holder), so you "
                     + "must explicitly reference that version in RemoveFromVersionId.")
-        case .removeFromVersionMismatch(let label): .wrongHolder(of: label, "\(label)")
-        // The text ends in the version, as if it were the label (3.9).
-        case .labelOnOtherVersion(let label, let holder): .wrongHolder(of: label, "\(holder)")
+        case .removeFromVersionMismatch(let label): .wrongRemoveFromVersion(of: label, "\(label)")
+        // AWS's message ends with the version ID where the label would belong (behaviour 3.9).
+        case .labelOnOtherVersion(let label, let holder): .wrongRemoveFromVersion(of: label, "\(holder)")
         // Neither id given: AWS's text is not known (behaviour 3.9).
         case .labelMoveWithoutVersion:
             APIError(.invalidParameter, "You must provide at least one of MoveToVersionId and RemoveFromVersionId.")
@@ -39,7 +39,7 @@ extension SecretFailure: APIRefusal {
 }
 
 extension APIError {
-    fileprivate static func wrongHolder(of label: StagingLabel, _ end: String) -> APIError {
+    fileprivate static func wrongRemoveFromVersion(of label: StagingLabel, _ end: String) -> APIError {
         APIError(
             .invalidParameter,
             "When you move staging label \(label), if you specify RemoveFromVersionId, it must be set to the version that currently has the "

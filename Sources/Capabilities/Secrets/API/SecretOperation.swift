@@ -1,12 +1,12 @@
 package import API
 
 /// An operation whose input names one secret.
-package protocol SecretNaming: Operation where Input: SecretInput {
+package protocol SecretIDOperation: Operation where Input: SecretInput {
     associatedtype Input
 }
 
-/// An operation on one secret that is there, which the ``Authorizer`` decides about.
-package protocol SecretOperation: SecretNaming {
+/// An operation on one existing secret, against which the ``Authorizer`` checks the call.
+package protocol SecretOperation: SecretIDOperation {
     associatedtype Input
     associatedtype Output
 
@@ -18,7 +18,7 @@ package protocol SecretInput: InputStructure {
     var secretID: String { get }
 }
 
-extension SecretNaming {
+extension SecretIDOperation {
     package static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
         .secret(try call.target(input.secretID), id: input.secretID)
     }

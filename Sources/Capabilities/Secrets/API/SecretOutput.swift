@@ -2,7 +2,7 @@ package import API
 package import JSON
 package import State
 
-/// The input of operations that take a secret and nothing else.
+/// The input of operations that take only a `SecretId`.
 package struct SecretIDInput: SecretInput {
     package let secretID: String
 
@@ -20,7 +20,7 @@ extension SecretAnswer {
     }
 }
 
-/// ARN and Name, which is all that many operations answer.
+/// ARN and Name, the entire response of many operations.
 package struct SecretOutput: OutputStructure {
     package let arn: String
     let name: String
@@ -43,7 +43,7 @@ package struct SecretOutput: OutputStructure {
 }
 
 extension JSONWriter {
-    /// The labels of a version.
+    /// Writes the labels of a version as an array.
     package mutating func member(_ name: StaticString, texts labels: [StagingLabel]) {
         self.name(name)
         beginArray()

@@ -4,7 +4,8 @@ internal import State
 /// A page of a list of secrets, and the token of the next one.
 package struct SecretPage: Sendable {
     package let records: [SecretRecord]
-    /// `nil` on the last page. There may be a token behind an empty page: only so many records are looked at per call.
+    /// `nil` on the last page. An empty page may still have a token, since each call examines a limited number of
+    /// records.
     package let nextToken: String?
 }
 
@@ -17,7 +18,7 @@ extension Call {
             guard let cursor = ListCursor(try services.pageTokens.cursor(in: token, scope, now: now)) else { throw .invalidNextToken }
             query.cursor = cursor
         }
-        return try awsErrors { () throws(StateFailure) in
+        return try withAPIErrors { () throws(StateFailure) in
             try state.list(query, where: isWanted)
         }.map { page in
             SecretPage(records: page.records, nextToken: page.next.map { services.pageTokens.token(cursor: $0.bytes, scope, now: now) })

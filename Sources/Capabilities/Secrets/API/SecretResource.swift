@@ -7,40 +7,41 @@ package import Policies
 package import State
 
 extension Resource {
-    /// A secret, and its name or ARN as the caller wrote it.
+    /// A secret, with its name or ARN as the caller wrote it.
     ///
-    /// - Parameter facts: Of a secret that has been looked up and is there.
+    /// - Parameter facts: The secret's attributes, if it has been looked up and exists.
     package static func secret(_ target: SecretTarget, id: String, facts: SecretFacts? = nil) -> Resource {
         .other(SecretResource(target, id: id, facts: facts))
     }
 
-    /// A secret that is to be, by its name.
+    /// A secret that is about to be created.
     package static func newSecret(_ name: String) -> Resource { .other(NewSecretResource(name)) }
 }
 
 extension Service {
     /// The ``Service/components`` of a service that touches secrets.
-    package static let secretComponents: [any Component.Type] = [AccessRecorder.self, KeyDirectory.self, SecretPolicyPresence.self]
+    package static let secretComponents: [any Component.Type] = [AccessRecorder.self, KMSKeyCache.self, SecretPolicyPresenceCache.self]
 }
 
 extension Call {
-    /// What the call touches, if that is a secret.
+    /// The secret that the call targets. Traps if the call's resource is not a secret.
     var secret: SecretTarget {
         guard let secret = resource.as(SecretResource.self) else { preconditionFailure("the call touches the secret that its input names") }
         return secret.target
     }
 
-    /// Decides about a secret that was looked for.
+    /// Authorizes access to a secret after its lookup.
     ///
-    /// - Returns: The secret as it was found.
+    /// - Returns: The resource, as the lookup found it.
     @discardableResult
-    func decide(
+    func authorizeSecret(
         about found: SecretProtection?, at address: SecretAddress, id: String, by require: (Resource) throws(APIError) -> Void
     ) throws(APIError) -> Resource {
-        let target: SecretTarget = found.map { .here(SecretAddress(key: address.key, suffix: $0.arn.suffix)) } ?? .missing(address)
+        let target: SecretTarget = found.map { .local(SecretAddress(key: address.key, suffix: $0.arn.suffix)) } ?? .missing(address)
         let resource = Resource.secret(target, id: id, facts: found.map { services.identities.facts(of: $0) })
         do throws(APIError) { try require(resource) } catch {
-            // Whoever would be refused if there were no such secret hears the words for that.
+            // A caller who would also be denied if the secret did not exist gets that denial, which hides the secret's
+            // existence.
             try require(.secret(.missing(address), id: id))
             throw error
         }
@@ -48,7 +49,7 @@ extension Call {
     }
 }
 
-/// A secret that a call names, whether it is there or not.
+/// A secret that a call names, whether or not it exists.
 final class SecretResource: CapabilityResource {
     let target: SecretTarget
     let facts: SecretFacts?
@@ -56,13 +57,13 @@ final class SecretResource: CapabilityResource {
 
     init(_ target: SecretTarget, id: String, facts: SecretFacts?) { (self.target, self.id, self.facts) = (target, id, facts) }
 
-    func limitsRoot(_ call: Call) -> Bool {
-        guard case .here(let address) = target else { return false }
+    func canRestrictRoot(_ call: Call) -> Bool {
+        guard case .local(let address) = target else { return false }
         let state = call.services.state
-        return address.key.account != call.account || state.component(SecretPolicyPresence.self).mayExist
+        return address.key.account != call.account || state.component(SecretPolicyPresenceCache.self).mayExist
     }
 
-    func authorize(_ claim: Claim, _ rights: CallerRights, _ call: Call) throws(APIError) -> Reply<Call> {
+    func authorize(_ claim: AccessRequirement, _ rights: CallerRights, _ call: Call) throws(APIError) -> Reply<Call> {
         guard let address = target.address else {
             try claim.require(of: rights, call)
             return .now(call)
@@ -70,19 +71,19 @@ final class SecretResource: CapabilityResource {
         let directory = call.services.identities
         var call = call
         if !claim.isReadOnly, address.key.account != call.account {
-            // A node that is behind may not know the owner yet, and the permit must name it.
+            // A lagging node may not know the owning account yet, and the permit must include it.
             if claim.isOptimistic { throw .accessChanged }
             if let owner = try directory.current(address.key.account) { call.state.permit?.accounts.append(owner.basis) }
         }
-        return try call.awsErrors { [call] () throws(StateFailure) -> Reply<SecretProtection?> in
+        return try call.withAPIErrors { [call] () throws(StateFailure) -> Reply<SecretProtection?> in
             if claim.isOptimistic { return .now(try call.state.cluster.query { store in try store.protection(of: address) }) }
             return try call.state.read(address.key) { store in try store.protection(of: address) }
         }.map { [call, id] found throws(APIError) in
             var call = call
-            if !claim.isReadOnly { call.state.permit?.protection = found?.fingerprint }
-            // Nothing but a policy of the secret's own can keep the root of its account from it.
+            if !claim.isReadOnly { call.state.permit?.resourceFingerprint = found?.fingerprint }
+            // Only the secret's resource policy can restrict its account's root, so without one no permit is needed.
             if call.principal.hasRootKey, !claim.isOptimistic, address.key.account == call.account, found?.policy == nil { call.state.permit = nil }
-            let resource = try call.decide(about: found, at: address, id: id) { resource throws(APIError) in
+            let resource = try call.authorizeSecret(about: found, at: address, id: id) { resource throws(APIError) in
                 try claim.require(of: rights, on: resource, call)
             }
             call.resource = resource
@@ -90,45 +91,46 @@ final class SecretResource: CapabilityResource {
         }
     }
 
-    /// A secret without facts is decided about as one that nobody has heard of, so that a refusal does not tell whether it exists.
+    /// A secret without facts is authorized as if it did not exist, so that a denial does not reveal whether it does.
     func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError) -> ResourceDescription {
         let facts = facts ?? target.address.map { SecretFacts(missing: $0, in: call.services.scope) }
         guard let name = facts?.name ?? ResourceName(missingSecret: id, in: call.principal.account, call.services.scope) else { throw .invalidName }
         return ResourceDescription(
-            name: name, shown: id, policy: facts?.policy, facts: facts, conditions: try call.addingKeyARN(to: input, of: facts))
+            name: name, displayName: id, policy: facts?.policy, facts: facts, conditions: try call.addingKeyARN(to: input, of: facts))
     }
 
     func isLockoutExemption(_ action: Action, of principal: Principal, _ name: ResourceName) -> Bool {
         Authorizer.isLockoutExemption(action, of: principal, name)
     }
 
-    /// A secret that was there is gone, and another one may have its name.
+    /// True if the authorized secret has since been deleted. Another secret may have its name now.
     func isOutdated(by error: APIError) -> Bool { facts != nil && error == .secretNotFound }
 
-    /// Unless the call's work has named a secret already. The store knows the whole ARN of one that was asked for by its name.
+    /// Adds the secret to the audit record, unless the operation already has. The store supplies the full ARN of a
+    /// secret that was requested by name.
     func record(in fields: inout AuditFields, scope: ARNScope, lookingInto store: StateStore?) {
         guard !fields.has(.secret), let address = target.address else { return }
         if let found = try? store?.reference(at: address) { return fields.add(secret: scope.arn(account: address.key.account, found)) }
-        fields.add(asked: address, in: scope)
+        fields.add(requested: address, in: scope)
     }
 }
 
-/// A secret that a call is to make. It has no policy and no tags yet.
+/// A secret that a call is about to create. It has no policy and no tags yet.
 private final class NewSecretResource: CapabilityResource {
     private let name: String
 
     init(_ name: String) { self.name = name }
 
-    func limitsRoot(_ call: Call) -> Bool { false }
+    func canRestrictRoot(_ call: Call) -> Bool { false }
 
-    func authorize(_ claim: Claim, _ rights: CallerRights, _ call: Call) throws(APIError) -> Reply<Call> {
+    func authorize(_ claim: AccessRequirement, _ rights: CallerRights, _ call: Call) throws(APIError) -> Reply<Call> {
         try claim.require(of: rights, call)
         return .now(call)
     }
 
     func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError) -> ResourceDescription {
         guard let arn = ResourceName(newSecret: name, in: call.principal.account, call.services.scope) else { throw .invalidName }
-        return ResourceDescription(name: arn, shown: name, conditions: try call.addingKeyARN(to: input, of: nil))
+        return ResourceDescription(name: arn, displayName: name, conditions: try call.addingKeyARN(to: input, of: nil))
     }
 
     func isLockoutExemption(_ action: Action, of principal: Principal, _ name: ResourceName) -> Bool { false }
@@ -141,7 +143,7 @@ private final class NewSecretResource: CapabilityResource {
 }
 
 extension Call {
-    /// Where the input names a KMS key, policies may ask for that key's ARN, too.
+    /// If the input names a KMS key, also exposes that key's ARN as a condition key.
     fileprivate func addingKeyARN(to input: @escaping ConditionValues, of secret: SecretFacts?) throws(APIError) -> ConditionValues {
         guard case .text(let id)? = input(.known(.kmsKeyID)) else { return input }
         let arn = try keyARN(named: id, for: secret)
@@ -150,28 +152,31 @@ extension Call {
 }
 
 extension Authorizer {
-    /// A policy that denies everything to everybody must not outlast everybody: the root of the account can always read it and replace it.
+    /// Prevents a deny-all policy from locking everyone out permanently: the account's root can always read, replace
+    /// and delete the policy.
     package static func isLockoutExemption(_ action: Action, of principal: Principal, _ resource: ResourceName) -> Bool {
-        (principal.kind == .root || principal.isRoot && principal.session?.isOfConsole == true) && resource.account == principal.account
+        (principal.kind == .root || principal.isRoot && principal.session?.isConsoleSession == true) && resource.account == principal.account
             && ["GetResourcePolicy", "PutResourcePolicy", "DeleteResourcePolicy"].contains { action.name == "secretsmanager:\($0)" }
     }
 }
 
 extension ResourceName {
-    /// Stands for the six random characters of a secret that is not there: wildcards cover it, and no secret has it.
+    /// Stands in for the six random characters of a nonexistent secret's ARN. Wildcards match it, and no real secret
+    /// has it.
     static let unknownSuffix = "??????"
 
-    /// A secret that cannot be here, by its name or ARN as somebody wrote it.
+    /// Names a secret that cannot be in this cluster, from the name or ARN that the caller gave.
     init?(missingSecret id: String, in account: String, _ scope: ARNScope) { self.init(arn: scope.arn(ofSecret: id, in: account)) }
 
-    /// A secret that is to be. AWS matches its ARN with the suffix (`NAME-*`); stored policies also name it without (`NAME`).
+    /// Names a secret that is about to be created. AWS matches its ARN with a suffix (`NAME-*`); stored policies also
+    /// name it without one (`NAME`).
     package init?(newSecret id: String, in account: String, _ scope: ARNScope) {
-        self.init(arn: scope.arn(ofSecret: id, in: account), optionalEnding: "-" + Self.unknownSuffix)
+        self.init(arn: scope.arn(ofSecret: id, in: account), optionalSuffix: "-" + Self.unknownSuffix)
     }
 }
 
 extension ARNScope {
-    /// - Parameter id: A name, which gets no suffix, or an ARN, which stays as it is.
+    /// - Parameter id: A name, which gets no suffix, or an ARN, which is returned unchanged.
     package func arn(ofSecret id: String, in account: String) -> String {
         id.hasPrefix("arn:") ? id : "arn:\(partition):secretsmanager:\(region):\(account):secret:\(id)"
     }

@@ -12,22 +12,22 @@ package struct SecretWriter: Sendable {
     private let version: VersionID
     private var encryption: (key: LoadedKey, material: KeyMaterial)?
 
-    /// - Parameter record: Its head is enough.
+    /// - Parameter record: Only the record's head needs to be loaded.
     init(of record: SecretRecord, at address: SecretAddress, version: VersionID, _ call: Call) throws(APIError) {
         (self.address, self.secret, self.version) = (address, record.reference, version)
         if record.hasOwnKey, let name = record.kmsKeyID {
             encryption = try call.encryption(under: name, for: call.arn(of: record), version)
         } else {
-            try call.checkDefaultKey(called: record.kmsKeyID, of: record.account)
+            try call.checkDefaultKeyAccess(called: record.kmsKeyID, of: record.account)
         }
     }
 
-    /// Proposes a command with the version: see ``AccountView/change(_:known:_:)``.
+    /// Encrypts the value, and proposes a command that carries the new version: see ``AccountView/change(_:known:_:)``.
     package func write(
         _ value: (kind: ValueKind, bytes: SecretBytes), _ call: Call, _ command: @escaping @Sendable (SecretReference, NewVersion) -> Command
     ) throws(APIError) -> Reply<Outcome> {
         let (store, now, author) = (call.store, call.now, call.principal.arn)
-        return try call.awsErrors { () throws(StateFailure) in
+        return try call.withAPIErrors { () throws(StateFailure) in
             try call.state.relying(on: encryption?.key).change(address, known: secret) { secret in
                 let arn = store.scope.arn(account: address.key.account, secret)
                 return command(secret, store.valueCipher.newVersion(version, value, of: arn, at: now, under: encryption?.material, by: author))
@@ -37,7 +37,8 @@ package struct SecretWriter: Sendable {
 }
 
 extension Call {
-    /// Goes by this node's state as it is, for `apply` tells if the secret or its key have changed. Only a refusal waits for the newest state.
+    /// Creates a writer optimistically from this node's local state, since `apply` detects a changed secret or key.
+    /// Only if that fails does it wait for the latest state and try again.
     package func writer(of target: SecretTarget, version: VersionID) throws(APIError) -> Reply<SecretWriter> {
         let address = try address(target)
         if address.key.account == account, let head = try? store.head(at: address),

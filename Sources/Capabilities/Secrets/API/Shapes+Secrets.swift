@@ -2,7 +2,7 @@ package import API
 
 /// The shapes of secrets and versions in AWS's model (behaviour 1.6; botocore `2017-10-17`, and 1.44.5 for the newest).
 extension Shapes {
-    /// Names and ids have one check of their own, for length and characters: ``SecretName`` (behaviour 1.5).
+    /// Unconstrained here, because ``SecretName`` checks the length and characters of names and IDs (behaviour 1.5).
     package static let secretID = StringShape()
     package static let secretARN = StringShape(20...2048)
     package static let clientRequestToken = StringShape(32...64)

@@ -5,15 +5,16 @@ internal import Policies
 internal import State
 
 extension Call {
-    /// The secret with those of its versions that GetSecretValue would give the caller, or would have given it before the deletion.
+    /// Filters the secret's versions to those that GetSecretValue would return to the caller, or would have returned
+    /// before the deletion.
     ///
-    /// Nothing is decrypted, and nothing goes on record.
+    /// Nothing is decrypted, and nothing is audited.
     ///
     /// - Returns: Nil if the caller may read none.
     package func readable(_ secret: ChangedSecret, by rights: CallerRights) throws(APIError) -> ChangedSecret? {
         let arn = secret.arn
         let address = SecretAddress(key: SecretKey(account: arn.account, name: arn.name), suffix: arn.suffix)
-        let resource = Resource.secret(.here(address), id: arn.description, facts: services.identities.facts(of: secret.protection))
+        let resource = Resource.secret(.local(address), id: arn.description, facts: services.identities.facts(of: secret.protection))
         func mayRead(_ selector: VersionSelector) throws(APIError) -> Bool {
             try AccessCheck(self, rights, on: resource) { selector.condition($0) }.isAllowed(.getSecretValue)
         }
@@ -22,20 +23,20 @@ extension Call {
             for selector in [VersionSelector(), VersionSelector(label: .current)] where try mayRead(selector) { return secret }
             return nil
         }
-        var shown = secret
-        shown.versions = []
+        var filtered = secret
+        filtered.versions = []
         for version in secret.versions {
             let current = version.labels.contains(.current) ? [VersionSelector()] : []
             let selectors = current + version.labels.map { VersionSelector(label: $0) } + [VersionSelector(id: version.id)]
             for selector in selectors where try mayRead(selector) {
-                if try mayDecrypt(version, of: secret, by: rights) { shown.versions.append(version) }
+                if try mayDecrypt(version, of: secret, by: rights) { filtered.versions.append(version) }
                 break
             }
         }
-        return shown.versions.isEmpty ? nil : shown
+        return filtered.versions.isEmpty ? nil : filtered
     }
 
-    /// By the rights alone: a key that is disabled now may be enabled again.
+    /// Checks permissions only, not the key's state: a disabled key may be enabled again.
     private func mayDecrypt(_ version: ChangedSecret.Version, of secret: ChangedSecret, by rights: CallerRights) throws(APIError) -> Bool {
         guard let generation = KeyGeneration(reference: version.keyReference) else { return mayUseDefaultKey(of: secret) }
         guard let key = try services.keys.key(.key(generation.key)) else { return false }
@@ -43,6 +44,6 @@ extension Call {
     }
 
     private func mayUseDefaultKey(of secret: ChangedSecret) -> Bool {
-        (try? checkDefaultKey(called: secret.defaultKeyName, of: secret.arn.account)) != nil
+        (try? checkDefaultKeyAccess(called: secret.defaultKeyName, of: secret.arn.account)) != nil
     }
 }

@@ -2,7 +2,8 @@ package import ByteCodec
 internal import LMDB
 package import State
 
-/// A secret after its last change, with all that decides who may hear of it. It has no value.
+/// A secret as of its last change, with everything needed to decide which watchers may see the change. It contains no
+/// value.
 package struct ChangedSecret: ChangedResource {
     package struct Version: Equatable, Sendable {
         package var id: VersionID
@@ -18,9 +19,9 @@ package struct ChangedSecret: ChangedResource {
     /// Scheduled for deletion, or removed.
     package var isDeleted: Bool
     var protection: SecretProtection
-    /// What the secret calls the default key; see ``Call/checkDefaultKey(called:of:)``.
+    /// The secret's `KmsKeyId` if it uses the default key; see ``Call/checkDefaultKeyAccess(called:of:)``.
     var defaultKeyName: String?
-    /// Those with labels.
+    /// Only the labelled versions.
     package var versions: [Version]
 
     package var arn: SecretARN { protection.arn }
@@ -68,17 +69,17 @@ extension ChangedSecret {
             try reader.expect(Self.format)
             let (index, time) = (try reader.number(UInt64.self), try reader.timestamp())
             let protection = SecretProtection(
-                arn: try reader.arn(), primaryRegion: try reader.text(max: Limits.regionBytesMax),
-                type: try reader.optionalText(max: Limits.typeBytesMax),
-                tags: try reader.list(max: Limits.tagsPerSecretMax) { reader throws(DecodingFailure) in try reader.tag() },
+                arn: try reader.arn(), primaryRegion: try reader.text(max: StateLimits.regionBytesMax),
+                type: try reader.optionalText(max: StateLimits.typeBytesMax),
+                tags: try reader.list(max: StateLimits.tagsPerSecretMax) { reader throws(DecodingFailure) in try reader.tag() },
                 policy: try reader.optionalText(max: .max), rotationFunction: try reader.optionalText(max: .max))
             return ChangedSecret(
                 index: index, changedAt: time, isDeleted: true, protection: protection,
-                defaultKeyName: try reader.optionalText(max: Limits.kmsKeyIDBytesMax),
-                versions: try reader.list(max: Limits.labelsPerSecretInAllMax) { reader throws(DecodingFailure) in
+                defaultKeyName: try reader.optionalText(max: StateLimits.kmsKeyIDBytesMax),
+                versions: try reader.list(max: StateLimits.totalLabelsPerSecretMax) { reader throws(DecodingFailure) in
                     Version(
-                        id: try reader.versionID(), labels: try reader.labels(max: Limits.labelsPerSecretInAllMax),
-                        keyReference: try reader.text(max: Limits.keyReferenceBytesMax))
+                        id: try reader.versionID(), labels: try reader.labels(max: StateLimits.totalLabelsPerSecretMax),
+                        keyReference: try reader.text(max: StateLimits.keyReferenceBytesMax))
                 })
         }
     }

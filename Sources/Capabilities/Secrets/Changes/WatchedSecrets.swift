@@ -4,15 +4,15 @@ package import LMDB
 internal import Policies
 package import State
 
-/// The secrets that somebody watches.
+/// The set of secrets that a watch covers.
 package struct WatchedSecrets: WatchedResources {
     package static var table: TableDescription { .secrets }
 
     package let filter: ResourceFilter
-    /// Of the names that were given as whole ARNs alone.
+    /// The ARN suffixes to match, for names that were given only as full ARNs.
     private let suffixes: [ResourceKey: Set<ARNSuffix>]
 
-    /// - Parameter prefixes: Of names in that account.
+    /// - Parameter prefixes: Name prefixes within `account`.
     package init(_ addresses: [SecretAddress], prefixes: [String], in account: AccountID) {
         let prefixes = prefixes.map { ResourceKey(account: account, name: $0) }
         let anySuffix = ResourceFilter(names: addresses.filter { $0.suffix == nil }.map(\.key.resource), prefixes: prefixes)
@@ -30,13 +30,13 @@ package struct WatchedSecrets: WatchedResources {
     package static func keys(startingWith prefixes: [ResourceKey], within reach: Set<[UInt8]>?, in store: StateStore) throws -> [[UInt8]] {
         guard let reach, let account = prefixes.first?.account else { return prefixes.map(StateKeys.secrets(startingWith:)) }
         let query = NameQuery(account: account, prefix: prefixes.count == 1 ? prefixes[0].name : "", text: "")
-        let readable = try store.nameRanges(for: query, reach: reach).beginnings
-        return prefixes.flatMap { NameRanges(readable, under: Array($0.name.utf8)).beginnings }.map {
+        let readable = try store.nameRanges(for: query, reach: reach).prefixes
+        return prefixes.flatMap { NameRanges(readable, under: Array($0.name.utf8)).prefixes }.map {
             StateKeys.secrets(startingWith: ResourceKey(account: account, name: String(decoding: $0, as: UTF8.self)))
         }
     }
 
-    /// The memory that the suffixes hold. ``ResourceFilter/byteCount`` has the rest.
+    /// The memory used by the suffixes. ``ResourceFilter/byteCount`` accounts for the rest.
     package var suffixByteCount: Int { suffixes.values.reduce(0) { $0 + 192 + 48 * $1.count } }
 
     package static func change(at key: [UInt8], in store: StateStore, _ txn: borrowing ReadTransaction) throws -> ChangedSecret? {
@@ -58,29 +58,30 @@ package struct WatchedSecrets: WatchedResources {
 }
 
 extension StateStore {
-    /// Of each account, the secret that was removed first, if it has been remembered long enough.
+    /// Returns each account's oldest removed secret, if its retention period has ended.
     func expiredRemovals(by time: Timestamp, limit: Int) throws -> [SecretARN] {
         try expiredRemovals(of: ChangedSecret.self, by: time, limit: limit).map(\.arn)
     }
 }
 
-/// What `apply` keeps for watchers.
+/// The change tracking that `apply` does for watchers.
 extension Transition {
-    /// By the state's level: a mutation that was proposed before the cluster reached the level may be applied after a cursor was issued.
+    /// Uses the state's feature level, not the mutation's: a mutation proposed before the cluster reached the level may
+    /// be applied after a cursor was issued.
     func tracksChanges(in txn: borrowing WriteTransaction) throws -> Bool { try store.level(in: txn) >= .v0_9 }
 
-    /// Call it before the secret's rows are removed.
+    /// Keeps a tombstone for watchers. Call it before the secret's rows are removed.
     mutating func rememberRemoval(of record: SecretRecord, in txn: inout WriteTransaction) throws {
         guard try tracksChanges(in: txn) else { return }
         var removed = try store.changedSecret(record, in: txn)
         (removed.index, removed.changedAt) = (index, mutation.at)
-        try remember(removed: removed, number: record.number, in: &txn)
+        try recordRemoval(removed: removed, number: record.number, in: &txn)
     }
 
-    mutating func forgetExpiredRemovals(in txn: inout WriteTransaction) throws { try forgetExpiredRemovals(of: ChangedSecret.self, in: &txn) }
+    mutating func forgetExpiredRemovals(in txn: inout WriteTransaction) throws { try pruneExpiredRemovals(of: ChangedSecret.self, in: &txn) }
 }
 
 extension CallerRights {
-    /// Where the caller's own policies may let it read secrets; nil for everywhere.
-    package var secretReach: Set<[UInt8]>? { caller.kind == .root ? nil : policies.reach(of: .getSecretValue) }
+    /// The resource prefixes under which the caller's own policies may allow reading secrets; nil if unrestricted.
+    package var readableSecretPrefixes: Set<[UInt8]>? { caller.kind == .root ? nil : policies.allowedResourcePrefixes(of: .getSecretValue) }
 }

@@ -1,26 +1,27 @@
 internal import Encodings
 
-/// The two dates of an X.509 certificate, in seconds since 1970 (RFC 5280, section 4.1).
+/// The validity period of an X.509 certificate, in seconds since 1970 (RFC 5280, section 4.1).
 ///
-/// Any caller can send a certificate. This reads a few lengths, where OpenSSL would decode the public key and every name on an event loop.
+/// Any caller can submit a certificate, so this parser reads only a few lengths. OpenSSL would decode the public key
+/// and every name, on an event loop.
 struct CertificateValidity {
     let notBefore: Int64
     let notAfter: Int64
 
     init?(der: UnsafeRawBufferPointer) {
-        var outer = Elements(rest: der[...])
-        guard var certificate = outer.take(.sequence), var fields = certificate.take(.sequence) else { return nil }
-        _ = fields.take(.version)
-        // The serial number, the algorithm of the signature, the issuer.
-        guard fields.take(.integer) != nil, fields.take(.sequence) != nil, fields.take(.sequence) != nil, var validity = fields.take(.sequence),
-            let notBefore = validity.takeTime(), let notAfter = validity.takeTime()
+        var outer = DERReader(rest: der[...])
+        guard var certificate = outer.read(.sequence), var fields = certificate.read(.sequence) else { return nil }
+        _ = fields.read(.version)
+        // Skips the serial number, the signature algorithm and the issuer.
+        guard fields.read(.integer) != nil, fields.read(.sequence) != nil, fields.read(.sequence) != nil, var validity = fields.read(.sequence),
+            let notBefore = validity.readTime(), let notAfter = validity.readTime()
         else { return nil }
         (self.notBefore, self.notAfter) = (notBefore, notAfter)
     }
 }
 
-/// Elements of DER, one after the other (X.690, section 8.1).
-private struct Elements {
+/// Reads consecutive DER elements (X.690, section 8.1).
+private struct DERReader {
     enum Identifier: UInt8 {
         case integer = 0x02
         case utcTime = 0x17
@@ -31,8 +32,9 @@ private struct Elements {
 
     var rest: Slice<UnsafeRawBufferPointer>
 
-    /// The content of the next element; nil, and nothing is taken, if that is of another type or cut off.
-    mutating func take(_ identifier: Identifier) -> Elements? {
+    /// Consumes the next element, and returns a reader for its content. Returns nil, and consumes nothing, if the
+    /// element has another type or is truncated.
+    mutating func read(_ identifier: Identifier) -> DERReader? {
         var bytes = rest
         guard bytes.popFirst() == identifier.rawValue, let first = bytes.popFirst() else { return nil }
         var length = Int(first)
@@ -44,39 +46,41 @@ private struct Elements {
         }
         guard bytes.count >= length else { return nil }
         rest = bytes.dropFirst(length)
-        return Elements(rest: bytes.prefix(length))
+        return DERReader(rest: bytes.prefix(length))
     }
 
     /// `YYMMDDHHMMSSZ` for the years 1950 to 2049, or `YYYYMMDDHHMMSSZ`.
-    mutating func takeTime() -> Int64? {
-        if let text = take(.utcTime)?.rest, let fields = DateFields(text, form: "##|##|##|##|##|##Z") {
+    mutating func readTime() -> Int64? {
+        if let text = read(.utcTime)?.rest, let fields = DateFields(text, form: "##|##|##|##|##|##Z") {
             return fields.secondsSince1970(addingYears: fields.numbers[0] < 50 ? 2000 : 1900)
         }
-        return take(.generalizedTime).flatMap { DateFields($0.rest, form: "####|##|##|##|##|##Z") }?.secondsSince1970()
+        return read(.generalizedTime).flatMap { DateFields($0.rest, form: "####|##|##|##|##|##Z") }?.secondsSince1970()
     }
 }
 
-/// The numbers in a date of fixed form.
+/// The numeric fields of a date in a fixed format.
 struct DateFields {
     private(set) var numbers: [Int] = []
 
-    /// - Parameter form: `#` stands for a digit, `|` parts two numbers, and any other character stands for itself.
+    /// - Parameter form: `#` matches a digit, `|` separates two adjacent numbers, and any other character matches
+    ///   itself.
     init?(_ text: some Collection<UInt8>, form: String) {
         var (rest, isInNumber) = (text[...], false)
-        for mark in form.utf8 {
-            defer { isInNumber = mark == UInt8(ascii: "#") }
-            if mark == UInt8(ascii: "|") { continue }
+        for symbol in form.utf8 {
+            defer { isInNumber = symbol == UInt8(ascii: "#") }
+            if symbol == UInt8(ascii: "|") { continue }
             guard let byte = rest.popFirst() else { return nil }
-            if mark == UInt8(ascii: "#"), (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte) {
+            if symbol == UInt8(ascii: "#"), (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte) {
                 numbers.append((isInNumber ? numbers.removeLast() * 10 : 0) + Int(byte - UInt8(ascii: "0")))
-            } else if byte != mark || mark == UInt8(ascii: "#") {
+            } else if byte != symbol || symbol == UInt8(ascii: "#") {
                 return nil
             }
         }
         guard rest.isEmpty else { return nil }
     }
 
-    /// Takes the numbers for year, month and day, and perhaps hour, minute and second, in UTC. Nil for a time that does not exist.
+    /// Interprets the numbers as year, month, day and optionally hour, minute and second, in UTC. Returns nil for an
+    /// invalid date or time.
     func secondsSince1970(addingYears years: Int = 0) -> Int64? {
         let all = numbers + [0, 0, 0]
         guard let date = CivilDate(year: all[0] + years, month: all[1], day: all[2]), all[3] < 24, all[4] < 60, all[5] <= 60 else { return nil }

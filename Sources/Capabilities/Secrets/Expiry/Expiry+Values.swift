@@ -4,30 +4,30 @@ internal import Glibc
 internal import JSON
 internal import State
 
-/// Finds the certificates and tokens in a value. No signature is checked: the date only decides about a finding.
+/// Finds the certificates and tokens in a value. Signatures are not verified, since the date only feeds a finding.
 ///
-/// The work is linear in the length of the value, and every copy of its text is in memory that is wiped.
+/// The work is linear in the value's length, and every copy of its text is in memory that is wiped.
 extension Expiry {
     private static let certificateBegin: StaticString = "-----BEGIN CERTIFICATE-----"
     private static let certificateEnd: StaticString = "-----END CERTIFICATE-----"
-    /// `{"` and the first letter of a name, in Base64.
+    /// How a JWT starts: `{"` and the first letter of a member name, in Base64.
     private static let tokenBegin: StaticString = "eyJ"
 
-    /// The earliest end in a value; nil for a value without any.
+    /// Finds the earliest expiry in a value; nil if the value has none.
     ///
-    /// - Parameter time: When the value is written, which is the start of a token that names none.
+    /// - Parameter time: When the value is written. Used as the start of a token that specifies none.
     init?(of value: SecretBytes, writtenAt time: Timestamp) {
-        // Nearly every write ends here, without an allocation.
-        guard value.withUnsafeBytes({ $0.find(Self.certificateBegin) != nil || $0.find(Self.tokenBegin, rarest: 2) != nil }) else { return nil }
+        // Fast path: nearly every write returns here, without allocating.
+        guard value.withUnsafeBytes({ $0.find(Self.certificateBegin) != nil || $0.find(Self.tokenBegin, anchorOffset: 2) != nil }) else { return nil }
         let json = (try? JSONReader.readSecret(value.bytes)) ?? .secret(value)
         guard let earliest = Self.all(in: json, writtenAt: time).min(by: { $0.end < $1.end }) else { return nil }
         self = earliest
     }
 
-    /// The reader of JSON has bounded the depth.
+    /// The recursion is bounded, since the JSON reader limits the nesting depth.
     private static func all(in json: JSONValue, writtenAt time: Timestamp) -> [Expiry] {
         switch json {
-        case .secret(let text): text.withUnsafeBytes { text in ofToken(text, writtenAt: time).map { [$0] } ?? ofCertificates(in: text) }
+        case .secret(let text): text.withUnsafeBytes { text in tokenExpiry(text, writtenAt: time).map { [$0] } ?? certificateExpiries(in: text) }
         case .array(let elements): elements.flatMap { all(in: $0, writtenAt: time) }
         case .object(let members): members.flatMap { all(in: $0.value, writtenAt: time) }
         case .null, .bool, .number, .string: []
@@ -36,8 +36,8 @@ extension Expiry {
 
     // MARK: Certificates
 
-    /// Keys and other text may stand between the certificates (RFC 7468, section 2).
-    private static func ofCertificates(in text: UnsafeRawBufferPointer) -> [Expiry] {
+    /// Keys and other text may appear between the certificates (RFC 7468, section 2).
+    private static func certificateExpiries(in text: UnsafeRawBufferPointer) -> [Expiry] {
         var (found, rest): ([Expiry], _) = ([], text)
         while let begin = rest.find(certificateBegin) {
             rest = UnsafeRawBufferPointer(rebasing: rest[begin.upperBound...])
@@ -61,8 +61,9 @@ extension Expiry {
 
     // MARK: Tokens
 
-    /// A signed JWT with `exp` (RFC 7519, sections 3 and 4.1), with nothing but blanks around it.
-    private static func ofToken(_ text: UnsafeRawBufferPointer, writtenAt time: Timestamp) -> Expiry? {
+    /// Returns the expiry of a signed JWT with `exp` (RFC 7519, sections 3 and 4.1). Only whitespace may surround the
+    /// token.
+    private static func tokenExpiry(_ text: UnsafeRawBufferPointer, writtenAt time: Timestamp) -> Expiry? {
         var token = text.drop { $0.isBlank }
         while token.last?.isBlank == true { token = token.dropLast() }
         guard token.starts(with: tokenBegin.bytes), !token.contains(where: \.isBlank) else { return nil }
@@ -83,7 +84,7 @@ extension Expiry {
 }
 
 extension Timestamp {
-    /// Any number, also an infinite one, becomes a time between 1970 and 9999.
+    /// Clamps any number, including infinity, to a time between 1970 and 9999.
     fileprivate init(seconds: Double) { self.init(millisecondsSince1970: Int64(min(max(seconds * 1_000, 0), Double(Self.latestMilliseconds)))) }
 }
 
@@ -96,15 +97,16 @@ extension StaticString {
 }
 
 extension UnsafeRawBufferPointer {
-    /// Where a word first stands.
+    /// Returns the range of the first occurrence of `word`.
     ///
-    /// - Parameter rarest: The place of the word's byte that `memchr` looks for.
-    fileprivate func find(_ word: StaticString, rarest: Int = 0) -> Range<Int>? {
+    /// - Parameter anchorOffset: The offset within `word` of the byte that `memchr` searches for. A rare byte is
+    ///   fastest.
+    fileprivate func find(_ word: StaticString, anchorOffset: Int = 0) -> Range<Int>? {
         guard let baseAddress else { return nil }
-        let (length, byte) = (word.utf8CodeUnitCount, Int32(word.utf8Start[rarest]))
+        let (length, byte) = (word.utf8CodeUnitCount, Int32(word.utf8Start[anchorOffset]))
         var start = 0
-        while start + length <= count, let hit = memchr(baseAddress + start + rarest, byte, count - length - start + 1) {
-            start = UnsafeRawPointer(hit) - baseAddress - rarest
+        while start + length <= count, let hit = memchr(baseAddress + start + anchorOffset, byte, count - length - start + 1) {
+            start = UnsafeRawPointer(hit) - baseAddress - anchorOffset
             if memcmp(baseAddress + start, word.utf8Start, length) == 0 { return start..<start + length }
             start += 1
         }

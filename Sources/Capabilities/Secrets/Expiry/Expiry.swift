@@ -1,17 +1,17 @@
 package import ByteCodec
 package import State
 
-/// When a value stops working. Nothing else of a certificate or a token is kept.
+/// When a value expires. Nothing else from a certificate or a token is stored.
 package struct Expiry: Equatable, Sendable {
     static let noticeMillisecondsMax: Int64 = 30 * 86_400_000
 
-    /// From then on the end is worth a finding. Never after ``end``.
+    /// From when a finding warns of the expiry. Never after ``end``.
     package let noticeFrom: Timestamp
     package let end: Timestamp
 
-    /// The notice begins 30 days before the end, or with the last third of a life that is shorter than 90 days.
+    /// The warning starts 30 days before the end or, for a lifetime shorter than 90 days, with its last third.
     ///
-    /// - Parameter start: Nil if the length of the life is not known.
+    /// - Parameter start: Nil if the lifetime is unknown.
     package init(from start: Timestamp?, to end: Timestamp) {
         let third = start.map { max(end.millisecondsSince1970 - $0.millisecondsSince1970, 0) / 3 } ?? .max
         self.init(noticeFrom: end.adding(milliseconds: -min(third, Self.noticeMillisecondsMax)), end: end)

@@ -2,7 +2,8 @@ internal import ByteCodec
 internal import LMDB
 internal import State
 
-/// Orders the secrets of an account by their dates. The order is in memory only, since a key in LMDB would show the date.
+/// Orders an account's secrets by their expiry dates. The index is in memory only, since an LMDB key would reveal the
+/// date in plaintext.
 struct ExpiryGroup: RowGroup {
     enum Kind {
         case byNotice
@@ -27,11 +28,11 @@ struct ExpiryGroup: RowGroup {
 }
 
 extension Transition {
-    /// Keeps the table `dated` in step with a record that was just stored under `key`.
-    mutating func noteExpiry(of record: SecretRecord, at key: RawSpan, in txn: inout WriteTransaction) throws {
+    /// Keeps the `dated` table in sync with a record that was just stored under `key`.
+    mutating func updateExpiryIndex(of record: SecretRecord, at key: RawSpan, in txn: inout WriteTransaction) throws {
         guard record.mayExpire else { return try delete(tables.dated, key: key, in: &txn) }
         if try tables.dated.raw.contains(key, in: txn) {
-            tables.dated.changedRows.note(key, at: index)
+            tables.dated.changedRows.recordChange(key, at: index)
         } else if mutation.level >= .v0_9 {
             let row = ShortBytes { $0.write(UInt8(1)) }
             try put(tables.dated, key: key, value: row.span.bytes, in: &txn)

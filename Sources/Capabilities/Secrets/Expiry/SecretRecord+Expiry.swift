@@ -1,6 +1,6 @@
 internal import State
 
-/// What the tag `conclave:expires` says.
+/// The parsed value of the `conclave:expires` tag.
 enum ExpiryTag: Equatable {
     case date(Timestamp)
     case never
@@ -8,7 +8,7 @@ enum ExpiryTag: Equatable {
 
     static let key = TagKey("conclave:expires")
 
-    /// `never`, a day (which means its beginning in UTC), or a time of RFC 3339.
+    /// Parses `never`, a date (meaning the start of that day in UTC), or an RFC 3339 time.
     init(_ text: String) {
         guard text != "never" else {
             self = .never
@@ -32,7 +32,8 @@ enum ExpiryTag: Equatable {
 }
 
 extension SecretRecord {
-    /// When the secret expires: by its tag, or else by the version with AWSCURRENT. Nil for one that is scheduled for deletion.
+    /// When the secret expires, according to its tag or otherwise its AWSCURRENT version. Nil if the secret is
+    /// scheduled for deletion.
     ///
     /// Show it only to callers who may describe the secret.
     package var expiry: Expiry? {
@@ -46,7 +47,8 @@ extension SecretRecord {
 
     var expiryTag: ExpiryTag? { expiryTagText.map { ExpiryTag($0) } }
 
-    /// Decides about the secret's row in the table `dated`, so it is a rule of `apply`. How the tag is read is none.
+    /// Whether the secret has a row in the `dated` table. `apply` depends on this rule, but not on how the tag is
+    /// parsed.
     var mayExpire: Bool { deletion == nil && (currentExpiry != nil || expiryTagText != nil) }
 
     private var expiryTagText: String? { tags?.first { $0.key == ExpiryTag.key }?.value }

@@ -1,53 +1,56 @@
 package import State
 
-/// What a search for names asks.
+/// The parameters of a search by name.
 package struct NameQuery: Sendable {
-    /// What becomes of the names that have a slash after the prefix.
+    /// How names that have a slash after the prefix are listed.
     package enum Folding: Sendable {
-        /// They are listed like the others.
+        /// Each name is listed individually.
         case none
-        /// Their folder is listed in their place.
+        /// The folder is listed instead of the names in it.
         case folders
-        /// The same, with their number.
+        /// Like `folders`, with the number of secrets in each folder.
         case countedFolders
     }
 
     let account: AccountID
     let prefix: [UInt8]
-    private let part: NamePart
+    private let substring: NameSubstring
     /// If set, no other names match.
     let names: Set<[UInt8]>?
     package var includesScheduled = false
     package var folding = Folding.none
-    /// Secrets and folders of a page together.
-    package var limit = Limits.secretsPerPageMax
-    /// Counting opens each record, so a folder is counted up to `first`, and only up to `later` once the page has counted `laterFrom` secrets.
-    var countsMax = (first: 1_000, laterFrom: 5_000, later: 100)
+    /// The maximum number of secrets and folders, combined, on a page.
+    package var limit = StateLimits.secretsPerPageMax
+    /// Limits on counting, which decrypts each record. A folder is counted up to `first` secrets, or only up to `later`
+    /// once the page has counted `laterFrom` secrets.
+    var folderCountLimits = (first: 1_000, laterFrom: 5_000, later: 100)
 
-    /// - Parameters:
-    ///   - prefix: The start of the names, in its exact case.
-    ///   - text: Any part of the names, in any case.
-    ///   - names: Whole names, in their exact case.
+    /// - Parameter prefix: A case-sensitive name prefix.
+    /// - Parameter text: A case-insensitive substring of the name.
+    /// - Parameter names: Exact, case-sensitive names.
     package init(account: AccountID, prefix: String, text: String, names: [String]? = nil) {
         self.names = names.map { Set($0.map { Array($0.utf8) }) }
-        (self.account, self.prefix, part) = (account, Array(prefix.utf8), NamePart(text))
+        (self.account, self.prefix, substring) = (account, Array(prefix.utf8), NameSubstring(text))
     }
 
     func matches(_ name: UnsafeRawBufferPointer) -> Bool {
-        name.starts(with: prefix) && names?.contains(Array(name)) != false && part.occurs(in: name)
+        name.starts(with: prefix) && names?.contains(Array(name)) != false && substring.occurs(in: name)
     }
 
-    /// Whether the secret with this key in the index of names is worth opening. The key of a long name holds only the start of the name.
+    /// Whether the secret with this key in the name index could match, and so is worth decrypting. The key of a long
+    /// name holds only the name's start.
     func mayMatch(key: UnsafeRawBufferPointer) -> Bool {
-        StateKeys.isHashed(name: key) ? key.starts(with: prefix.prefix(StateKeys.hashedNameStartByteCount)) : matches(key)
+        StateKeys.isHashed(name: key) ? key.starts(with: prefix.prefix(StateKeys.hashedNamePrefixByteCount)) : matches(key)
     }
 
-    /// The folder that stands for the secret with this key, with its final slash; nil if the secret stands for itself.
+    /// Returns the folder, with its trailing slash, that is listed in place of the secret with this key; nil if the
+    /// secret itself is listed.
     ///
-    /// Only a folder that fits into every key counts, because only then the keys of its secrets follow each other.
+    /// A folder counts only if it fits in the unhashed part of every key, because only then are the keys of its secrets
+    /// contiguous.
     func folder(ofKey key: UnsafeRawBufferPointer) -> [UInt8]? {
         guard folding != .none else { return nil }
-        let rest = key.prefix(StateKeys.hashedNameStartByteCount).dropFirst(prefix.count)
+        let rest = key.prefix(StateKeys.hashedNamePrefixByteCount).dropFirst(prefix.count)
         return rest.firstIndex(of: UInt8(ascii: "/")).map { Array(key[...$0]) }
     }
 }

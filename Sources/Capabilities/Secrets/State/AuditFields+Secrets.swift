@@ -3,7 +3,8 @@ internal import KMS
 internal import Keyring
 package import State
 
-/// What records say of secrets. `apply` writes these fields, too, so they follow the rules of ``FeatureLevel``.
+/// The audit fields about secrets. `apply` writes these fields too, so changes to them follow the rules of
+/// ``FeatureLevel``.
 extension AuditFields {
     package mutating func add(secret arn: SecretARN) {
         add(.account, arn.account.description)
@@ -23,9 +24,9 @@ extension AuditFields {
         add(key: .key(generation.key), in: ARNScope(partition: secret.partition, region: secret.region))
     }
 
-    /// What a command has done to a secret.
+    /// Records the effect of a command on a secret.
     ///
-    /// - Parameter new: The value that the command has brought, if its key goes on record.
+    /// - Parameter new: The version that the command carried, if its key should be audited.
     package mutating func add(_ answer: SecretAnswer, writing new: NewVersion?) {
         switch answer {
         case .secret(let arn), .deletion(let arn, _): add(secret: arn)
@@ -43,8 +44,8 @@ extension AuditFields {
 }
 
 extension Transition {
-    /// Puts an act of Secrets Manager's own on record.
+    /// Audits a system event: something that Secrets Manager did on its own.
     package mutating func note(_ action: String, on secret: SecretARN, _ details: KeyValuePairs<String, String?> = [:], error: String? = nil) {
-        note(action, of: "secretsmanager", details, error: error) { $0.add(secret: secret) }
+        recordSystemEvent(action, of: "secretsmanager", details, error: error) { $0.add(secret: secret) }
     }
 }

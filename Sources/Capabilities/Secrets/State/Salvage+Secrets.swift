@@ -5,7 +5,8 @@ package import LMDB
 package import State
 
 extension Salvage {
-    /// Drops the versions that cannot be read, builds the indexes anew, and leaves each secret that may have lost its policy to its account's root.
+    /// Drops unreadable versions, rebuilds the indexes, and restricts each secret that may have lost its policy to its
+    /// account's root.
     func salvageSecrets() throws {
         let tables = store.tables
         try reportLostSecrets()
@@ -18,7 +19,7 @@ extension Salvage {
                 record.encode(to: &row)
                 try seal(row, in: tables.secrets, key: key, &txn)
             }
-            try index(record, key: key, in: &txn)
+            try writeIndexRows(record, key: key, in: &txn)
             try recreateAccountRow(record.account, in: &txn)
             try lockIfPolicyIsLost(record, in: &txn)
         }
@@ -28,12 +29,12 @@ extension Salvage {
         }
     }
 
-    /// Visits the secrets that are kept, for the steps of capabilities with rows about them.
+    /// Visits the surviving secrets. Used by the salvage steps of capabilities that keep rows about secrets.
     package func updateSecrets(_ body: (SecretRecord, inout WriteTransaction) throws -> Void) throws {
         try update(store.tables.secrets) { key, txn in if let record = try store.record(row: key, in: txn) { try body(record, &txn) } }
     }
 
-    /// The listing still has the names of most lost secrets.
+    /// Reports lost secrets. The listing index still has most of their names.
     private func reportLostSecrets() throws {
         let (tables, lost) = (store.tables, lost(store.tables.secrets))
         guard !lost.isEmpty else { return }
@@ -49,29 +50,30 @@ extension Salvage {
         if lost.keys.isEmpty, keys.isEmpty || !self.lost(tables.listing).isEmpty { report("secrets", "some of unknown names may be lost") }
     }
 
-    /// Takes the versions out of a record whose row or value is lost, reports them, and notes the numbers of the rest.
+    /// Removes from a record the versions whose row or value is lost, reports them, and remembers the row numbers of
+    /// the rest.
     ///
     /// - Returns: Whether the record has changed.
     package func keepReadableVersions(of record: inout SecretRecord, in txn: borrowing WriteTransaction) throws -> Bool {
-        let whole = record
+        let original = record
         resourceNumbers.insert(record.number)
         record.versions = []
-        for version in whole.versions where keep(version, of: whole, in: txn) { record.versions.append(version) }
-        switch whole.others {
+        for version in original.versions where keep(version, of: original, in: txn) { record.versions.append(version) }
+        switch original.others {
         case .inRecord(let versions):
             var kept: [DeprecatedVersion] = []
-            for version in versions where keep(other: .inRecord([version]), of: whole, in: txn) { kept.append(version) }
+            for version in versions where keep(other: .inRecord([version]), of: original, in: txn) { kept.append(version) }
             record.others = .inRecord(kept)
-        case .apart(let index):
+        case .separateRows(let index):
             var kept: [VersionIndex.Entry] = []
-            for entry in index.entries where keep(other: .apart(VersionIndex([entry])), of: whole, in: txn) { kept.append(entry) }
-            record.others = .apart(VersionIndex(kept))
+            for entry in index.entries where keep(other: .separateRows(VersionIndex([entry])), of: original, in: txn) { kept.append(entry) }
+            record.others = .separateRows(VersionIndex(kept))
         }
-        return record != whole
+        return record != original
     }
 
-    /// - Parameter other: One version without labels.
-    private func keep(other: OtherVersions, of record: SecretRecord, in txn: borrowing WriteTransaction) -> Bool {
+    /// - Parameter other: Holds exactly one unlabelled version.
+    private func keep(other: UnlabelledVersions, of record: SecretRecord, in txn: borrowing WriteTransaction) -> Bool {
         var probe = record
         (probe.versions, probe.others) = ([], other)
         guard (try? store.loadVersions(into: &probe, in: txn)) != nil, let version = probe.versions.first else {
@@ -92,12 +94,12 @@ extension Salvage {
         return true
     }
 
-    private func index(_ record: SecretRecord, key: [UInt8], in txn: inout WriteTransaction) throws {
-        let (tables, place, value) = (store.tables, SecretPlace(record), ListKey.value(record))
+    private func writeIndexRows(_ record: SecretRecord, key: [UInt8], in txn: inout WriteTransaction) throws {
+        let (tables, sortKeys, value) = (store.tables, SecretSortKeys(record), ListKey.value(record))
         for order in SecretOrder.allCases {
-            try tables.listing.raw.put(ListKey.key(record, at: place, order: order).span.bytes, value.span.bytes, in: &txn)
+            try tables.listing.raw.put(ListKey.key(record, at: sortKeys, order: order).span.bytes, value.span.bytes, in: &txn)
         }
-        if let date = place.deletionDate {
+        if let date = sortKeys.deletionDate {
             try tables.deletions.raw.put(StateKeys.deletion(date: date, secret: record.number).span.bytes, key.span.bytes, in: &txn)
         }
         if record.mayExpire { try tables.dated.raw.put(key.span.bytes, ShortBytes { $0.write(UInt8(1)) }.span.bytes, in: &txn) }

@@ -3,20 +3,22 @@ package import State
 import Synchronization
 internal import Threads
 
-/// Remembers which versions were read on which day, and writes it down now and then: `LastAccessedDate`.
+/// Tracks which versions were read on which day, and periodically stores that as `LastAccessedDate`.
 ///
-/// A read costs nothing here once its day is stored; the first of a day costs one entry in a table of its own thread. ``flush(then:)``
-/// gathers those, and proposes them in few mutations. Queries show stored dates only, which every node has; one that is to show this node's
-/// latest reads flushes first.
-/// A read may have begun before a mutation became visible and end after it: marks stay for one more flush. A crash loses the dates of about a
-/// second, which nobody has seen.
+/// A read costs nothing here once its day is stored. The first read of a day adds one entry to a per-thread set.
+/// ``flush(then:)`` turns those entries into marks, and proposes them in a few mutations. Queries show only stored
+/// dates, which every node has; a query that must show this node's latest reads flushes first.
 ///
-/// Safe from any thread.
+/// A read may start before a mutation becomes visible and end after it, so marks are kept for one more flush. A crash
+/// loses about a second of dates, none of which a client has seen.
+///
+/// Thread-safe.
 package final class AccessRecorder: Component {
     /// Calls its argument when queries see every acknowledged change: ``Applier/whenEverythingIsVisible(_:)``.
     package typealias VisibilityWait = @Sendable (@escaping @Sendable () -> Void) -> Void
 
-    /// Marks kept at most, about 2 MiB; a read beyond them leaves its date to the next one.
+    /// The maximum number of marks, about 2 MiB. A read beyond the limit is not tracked, and a later read sets the
+    /// date.
     static let marksMax = 10_000
 
     private struct Mark {
@@ -36,8 +38,8 @@ package final class AccessRecorder: Component {
         var days: [SecretKey: [AccessMark: Mark]] = [:]
         /// Batches are numbered as they are proposed.
         var batchCount = 0
-        var unanswered: Set<Int> = []
-        /// Each waits for the answers to the first `batchCount` batches.
+        var inFlightBatches: Set<Int> = []
+        /// Each waiter waits for the results of the first `batchCount` batches.
         var waiters: [(batchCount: Int, body: @Sendable () -> Void)] = []
     }
 
@@ -46,9 +48,9 @@ package final class AccessRecorder: Component {
     private let clock: @Sendable () -> Timestamp
     private let whenVisible: VisibilityWait
     private let marks = Mutex(Marks())
-    /// Not among the ``marks`` yet.
+    /// Reads that have not been merged into ``marks`` yet.
     private let newReads = PerThread<Set<Read>>([])
-    /// Marks and new reads together. While there are none, queries take no lock.
+    /// The number of marks plus new reads. While it is zero, queries take no lock.
     private let count = Atomic<Int>(0)
 
     /// - Parameters:
@@ -63,7 +65,7 @@ package final class AccessRecorder: Component {
         self.whenVisible = whenVisible
     }
 
-    /// Marks a read of a value.
+    /// Records that a value was read.
     package func record(_ value: StoredVersion, at time: Timestamp) {
         let day = time.day
         if let secretDay = value.secretLastAccessedDay, let versionDay = value.versionLastAccessedDay, secretDay >= day, versionDay >= day {
@@ -71,7 +73,7 @@ package final class AccessRecorder: Component {
         }
         guard count.load(ordering: .relaxed) < Self.marksMax else { return }
         let read = Read(secret: value.arn.secretKey, version: AccessMark(secret: value.arn.reference, version: value.versionID), day: day)
-        newReads.withOwn { reads in
+        newReads.withLocal { reads in
             if reads.insert(read).inserted { count.add(1, ordering: .releasing) }
         }
     }
@@ -89,7 +91,7 @@ package final class AccessRecorder: Component {
 
     private var isEmpty: Bool { count.load(ordering: .acquiring) == 0 }
 
-    /// Whether reads of a secret are not stored yet.
+    /// Whether a secret has reads that are not stored yet.
     ///
     /// - Parameter name: Nil for any secret of the account.
     package func hasUnstoredReads(of name: SecretName?, in account: AccountID) -> Bool {
@@ -104,9 +106,10 @@ package final class AccessRecorder: Component {
 
     package func everySecond() { flush() }
 
-    /// Proposes the marks that have gathered.
+    /// Proposes the accumulated marks.
     ///
-    /// - Parameter completion: Called on any thread when the log has applied or refused all that was marked before this call. It must not block.
+    /// - Parameter completion: Called on any thread once the log has applied or refused all reads recorded before this
+    ///   call. It must not block.
     package func flush(then completion: (@Sendable () -> Void)? = nil) {
         let batches = isEmpty ? [] : takeBatches()
         for batch in batches {
@@ -114,11 +117,12 @@ package final class AccessRecorder: Component {
                 account: batch.account, at: clock(), keyTerm: keyTerm, command: .recordAccess(batch.marks, day: batch.day))
             log.propose(mutation) { [self] result in
                 switch result {
-                case .success: whenVisible { [self] in move(batch, to: .visible) }
-                // Refused, or perhaps lost: the next flush proposes the marks again, which does no harm if they were applied.
-                case .failure: move(batch, to: .waiting)
+                case .success: whenVisible { [self] in setStage(batch, to: .visible) }
+                // The proposal was refused or may be lost. The next flush proposes the marks again, which is harmless
+                // if they were applied.
+                case .failure: setStage(batch, to: .waiting)
                 }
-                wakeWaiters { $0.unanswered.remove(batch.number) }
+                wakeWaiters { $0.inFlightBatches.remove(batch.number) }
             }
         }
         if let completion { wakeWaiters { $0.waiters.append(($0.batchCount, completion)) } }
@@ -127,8 +131,8 @@ package final class AccessRecorder: Component {
     private func wakeWaiters(after change: (inout Marks) -> Void) {
         let ready = marks.withLock { marks in
             change(&marks)
-            let answeredCount = marks.unanswered.min() ?? marks.batchCount
-            let ready = marks.waiters.prefix { $0.batchCount <= answeredCount }.map(\.body)
+            let completedCount = marks.inFlightBatches.min() ?? marks.batchCount
+            let ready = marks.waiters.prefix { $0.batchCount <= completedCount }.map(\.body)
             marks.waiters.removeFirst(ready.count)
             return ready
         }
@@ -152,9 +156,9 @@ package final class AccessRecorder: Component {
 
     private func takeBatches() -> [Batch] {
         marks.withLock { marks in
-            // First: a read that its mark covers must not outlive the mark.
+            // Gathers before dropping visible marks, so that a read which a mark already covers is not proposed again.
             gather(into: &marks)
-            forgetVisible(&marks)
+            removeVisibleMarks(&marks)
             var waiting: [Batch.Key: [AccessMark]] = [:]
             for (secret, versions) in marks.days {
                 for (version, mark) in versions where mark.stage == .waiting {
@@ -164,12 +168,12 @@ package final class AccessRecorder: Component {
             }
             var batches: [Batch] = []
             for (key, unsorted) in waiting {
-                // Neighbours in the table share their pages, so each mutation dirties fewer.
+                // Sorted because adjacent rows share pages, so each mutation dirties fewer pages.
                 let versions = unsorted.sorted { $0.secret.name < $1.secret.name }
-                for start in stride(from: 0, to: versions.count, by: Limits.accessMarksPerCommandMax) {
-                    let part = Array(versions[start...].prefix(Limits.accessMarksPerCommandMax))
+                for start in stride(from: 0, to: versions.count, by: StateLimits.accessMarksPerCommandMax) {
+                    let part = Array(versions[start...].prefix(StateLimits.accessMarksPerCommandMax))
                     batches.append(Batch(number: marks.batchCount, account: key.account, day: key.day, marks: part))
-                    marks.unanswered.insert(marks.batchCount)
+                    marks.inFlightBatches.insert(marks.batchCount)
                     marks.batchCount += 1
                 }
             }
@@ -177,8 +181,8 @@ package final class AccessRecorder: Component {
         }
     }
 
-    /// A mark that has moved on to the next day in the meantime stays as it is.
-    private func move(_ batch: Batch, to stage: Stage) {
+    /// Sets the stage of a batch's marks. Skips a mark that has meanwhile advanced to a later day.
+    private func setStage(_ batch: Batch, to stage: Stage) {
         marks.withLock { marks in
             for mark in batch.marks {
                 let secret = SecretKey(account: batch.account, name: mark.secret.name)
@@ -188,7 +192,7 @@ package final class AccessRecorder: Component {
         }
     }
 
-    private func forgetVisible(_ marks: inout Marks) {
+    private func removeVisibleMarks(_ marks: inout Marks) {
         for (secret, versions) in marks.days {
             let others = versions.filter { $0.value.stage != .visible }
             guard others.count < versions.count else { continue }

@@ -1,12 +1,12 @@
 internal import Logging
 package import State
 
-/// Removes secrets whose deletion date has come, by proposing it: `apply` decides.
+/// Proposes the removal of secrets whose deletion date has passed; `apply` decides.
 package struct DeletionSweeper: LeaderTask {
-    /// Removals proposed at a time.
+    /// The maximum number of removals proposed per sweep.
     static let secretsPerSweepMax = 200
-    /// Between sweeps that find little. A secret may outlast its deletion date by so long.
-    private static let pause = Duration.seconds(10)
+    /// The delay after a sweep that was not full. A secret may outlive its deletion date by this long.
+    private static let sweepInterval = Duration.seconds(10)
 
     private let logger: Logger
 
@@ -16,7 +16,7 @@ package struct DeletionSweeper: LeaderTask {
         while !Task.isCancelled {
             guard await sweep(with: state) == Self.secretsPerSweepMax else {
                 await forgetRemovals(with: state)
-                await state.rest(Self.pause)
+                await state.sleep(Self.sweepInterval)
                 continue
             }
             // More secrets are due. Until queries see the removals, the next sweep would find the same secrets.
@@ -24,7 +24,7 @@ package struct DeletionSweeper: LeaderTask {
         }
     }
 
-    /// - Returns: How many secrets were removed. What was refused is due at the next sweep still.
+    /// - Returns: How many secrets were removed. Refused removals are still due at the next sweep.
     func sweep(with state: StateHandle) async -> Int {
         let now = state.now
         do {
@@ -37,7 +37,8 @@ package struct DeletionSweeper: LeaderTask {
         }
     }
 
-    /// A purge of a secret that is gone already makes the state forget the expired ``Removals`` of its account.
+    /// Drops expired tombstones. Purging a secret that is already gone makes `apply` drop the expired ``RemovalsHeader`` of
+    /// its account.
     func forgetRemovals(with state: StateHandle) async {
         let now = state.now
         do {

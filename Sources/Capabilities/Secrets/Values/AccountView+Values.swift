@@ -3,9 +3,9 @@ package import Crypto
 package import Keyring
 internal import State
 
-/// Values as a call of the API writes them, by the ``ValueCipher``.
+/// Encrypts values for API calls, using the ``ValueCipher``.
 extension AccountView {
-    /// Encrypts a value for a secret, for a mutation of this moment.
+    /// Encrypts a value as a new version of a secret, for a mutation with the current time.
     package func newVersion(
         _ id: VersionID, _ value: (kind: ValueKind, bytes: SecretBytes), of secret: SecretReference, under material: KeyMaterial? = nil,
         by author: String? = nil

@@ -3,41 +3,41 @@ internal import Keyring
 package import LMDB
 package import State
 
-/// The data keys of values in a rotation of the cluster's keys.
+/// Rewraps the data keys of values during a rotation of the cluster's keys.
 extension SweepRule {
-    /// A secret takes the data keys of its values along.
-    static let secretsWithDataKeys = SweepRule(.secrets, letsReadsPass: true) { key, store, txn in
+    /// Reseals a secret's row, and rewraps the data keys of its values in the same step.
+    static let secretsWithDataKeys = SweepRule(.secrets, allowsConcurrentReads: true) { key, store, txn in
         (try? store.record(row: key, in: txn)).map { "a value of \(store.arn(of: $0))" }
     } rewrap: { row, transition, txn in
-        let (plaintext, effort) = try transition.reseal(row, in: &txn)
-        return effort + (try transition.renewDataKeys(of: try SecretRecord(decoding: plaintext.span.bytes), in: &txn))
+        let (plaintext, cost) = try transition.reseal(row, in: &txn)
+        return cost + (try transition.rewrapDataKeys(of: try SecretRecord(decoding: plaintext.span.bytes), in: &txn))
     }
 
-    /// So the values are only looked through for one that was left behind.
-    static let valuesLeftBehind = SweepRule(
-        .values, letsReadsPass: true, countsAsProgress: false,
+    /// Values are rewrapped together with their secret, so this rule only verifies that none was missed.
+    static let verifyValuesRewrapped = SweepRule(
+        .values, allowsConcurrentReads: true, countsAsProgress: false,
         rewrap: { row, transition, _ in
             let bytes = row.bytes
             let value = try ValueRow.value(decoding: bytes.span.bytes)
-            guard !transition.isOld(value.wrappedDataKey.span.bytes) else { throw StoreError.corrupted(table: row.table.name) }
+            guard !transition.isWrappedUnderOldTerm(value.wrappedDataKey.span.bytes) else { throw StoreError.corrupted(table: row.table.name) }
             return 0
         })
 }
 
 extension Transition {
-    /// Wraps the data keys of all of a secret's values under the keys in use.
+    /// Rewraps the data keys of all of a secret's values under the current cluster keys.
     ///
-    /// - Returns: The ``SweepEffort``.
-    package mutating func renewDataKeys(of secret: SecretRecord, in txn: inout WriteTransaction) throws -> Int {
+    /// - Returns: The cost of the work, in the units of ``SweepCost``.
+    package mutating func rewrapDataKeys(of secret: SecretRecord, in txn: inout WriteTransaction) throws -> Int {
         var record = secret
         try store.loadVersions(into: &record, in: txn)
         let arn = arn(record).description
-        var effort = record.versions.count * SweepEffort.look
+        var cost = record.versions.count * SweepCost.visitRow
         for version in record.versions {
-            guard let old = try store.encryptedValue(of: version, in: txn), isOld(old.wrappedDataKey.span.bytes) else { continue }
+            guard let old = try store.encryptedValue(of: version, in: txn), isWrappedUnderOldTerm(old.wrappedDataKey.span.bytes) else { continue }
             try replaceValue(of: version, by: try store.valueCipher.rewrapped(old, of: version, arn: arn, term: keyTerm), in: &txn)
-            effort += SweepEffort.key - SweepEffort.look + old.ciphertext.count / SweepEffort.bytesPerUnit
+            cost += SweepCost.rewrapKey - SweepCost.visitRow + old.ciphertext.count / SweepCost.bytesPerUnit
         }
-        return effort
+        return cost
     }
 }

@@ -5,9 +5,9 @@ package import Keyring
 internal import LMDB
 package import State
 
-/// A secret with all that belongs to it; its values are still encrypted.
+/// A secret with its policy and all its versions. The values are still encrypted.
 package struct WholeSecret: Sendable {
-    /// With the versions that have no labels, in the order in which all were written.
+    /// Includes the unlabelled versions. All versions are in the order in which they were written.
     package let record: SecretRecord
     package let arn: SecretARN
     package let policy: String?
@@ -16,24 +16,24 @@ package struct WholeSecret: Sendable {
     /// How many versions are under KMS keys that were deleted.
     package var lostCount: Int { record.versions.count - values.count }
 
-    /// Of the KMS key that a version is under; nil for the default key.
+    /// Returns the material of the KMS key that a version is encrypted under; nil for the default key.
     package func material(of id: VersionID) -> KeyMaterial? { values.first { $0.version.id == id }?.material }
 
-    /// Opens the value of each version that is not lost, also under a disabled key.
+    /// Decrypts the value of each version that is not lost, even if its key is disabled.
     ///
-    /// - Throws: `KeyringError`; what `take` throws.
-    package func open(with keyring: Keyring, _ take: (SecretVersion, SecretBytes) throws -> Void) throws {
+    /// - Throws: `KeyringError`, or any error from `body`.
+    package func open(with keyring: Keyring, _ body: (SecretVersion, SecretBytes) throws -> Void) throws {
         let cipher = ValueCipher(keyring) { .newest }
         for (version, value, material) in values {
             let bytes = try cipher.plaintext(
                 of: value, version: version.id, kind: version.kind, createdAt: version.createdAt, in: arn, under: material)
-            try take(version, bytes)
+            try body(version, bytes)
         }
     }
 }
 
 extension StateStore {
-    /// The secrets of that name, of every account, scheduled for deletion or not.
+    /// Returns the secrets with that name in all accounts, including those scheduled for deletion.
     package func wholeSecrets(named name: SecretName) throws -> [WholeSecret] {
         try accounts().compactMap { account in try wholeSecret(SecretKey(account: account, name: name)) }
     }
@@ -41,19 +41,19 @@ extension StateStore {
     package func wholeSecret(_ key: SecretKey) throws -> WholeSecret? {
         try environment.read { txn in
             guard let record = try record(key, in: txn) else { return nil }
-            return try whole(record, in: txn)
+            return try loadWholeSecret(record, in: txn)
         }
     }
 
-    /// Decrypts every value of every secret, to prove that it can be, and keeps none.
-    func openAllValues() throws -> TableCheck {
+    /// Verifies that every value of every secret decrypts. Keeps no plaintext.
+    func verifyAllValues() throws -> TableCheck {
         var (secrets, values, lostValues) = (0, 0, 0)
         try environment.read { txn in
             try tables.secrets.raw.forEach(in: txn) { key, _ in
                 guard let record = try record(row: key.array, in: txn) else { throw StoreError.corrupted(table: tables.secrets.name) }
                 secrets += 1
                 do {
-                    let secret = try whole(record, in: txn)
+                    let secret = try loadWholeSecret(record, in: txn)
                     try secret.open(with: keyring) { _, _ in values += 1 }
                     lostValues += secret.lostCount
                 } catch  where StateDamage(error) != nil {
@@ -65,9 +65,9 @@ extension StateStore {
         return TableCheck(rowCount: secrets, valueCount: values, lostValueCount: lostValues)
     }
 
-    /// Decrypts one value, to prove that it can be.
+    /// Verifies that one value decrypts.
     ///
-    /// - Returns: False for a value under a KMS key that does not exist.
+    /// - Returns: False if the value's KMS key does not exist.
     func checkValue(of version: SecretVersion, in record: SecretRecord, _ txn: borrowing WriteTransaction) throws -> Bool {
         guard let value = try encryptedValue(of: version, in: txn) else { throw StoreError.corrupted(table: tables.values.name) }
         let generation = KeyGeneration(reference: value.keyReference)
@@ -78,7 +78,7 @@ extension StateStore {
         return true
     }
 
-    func whole(_ found: SecretRecord, in txn: borrowing ReadTransaction) throws -> WholeSecret {
+    func loadWholeSecret(_ found: SecretRecord, in txn: borrowing ReadTransaction) throws -> WholeSecret {
         var record = found
         try loadVersions(into: &record, in: txn)
         let policy = try open(tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn)

@@ -10,10 +10,10 @@ enum BatchGetSecretValue: Operation {
     static let cost = CostClass.query
     static let isReadOnly = true
 
-    /// Most ids of one call, and most secrets of one page of the form with Filters; the default as well.
+    /// The maximum number of IDs in one call. With Filters, it is the maximum and default page size.
     static let secretsMax = 20
-    /// A longer answer is written off the event loop: escapes can make it six times as long.
-    private static let shortAnswerByteCountMax = 256 << 10
+    /// A larger response is encoded off the event loop, since JSON escapes can make it six times as long.
+    private static let inlineEncodingByteCountMax = 256 << 10
 
     struct Input: InputStructure {
         let secretIDs: [String]?
@@ -30,7 +30,7 @@ enum BatchGetSecretValue: Operation {
     }
 
     struct Batch: OutputStructure {
-        /// In the order of the request, or of the list.
+        /// In request order or, with Filters, in listing order.
         let values: [SecretValueOutput]
         let errors: [Failure]
         let nextToken: String?
@@ -60,30 +60,30 @@ enum BatchGetSecretValue: Operation {
         var capacityHint: Int { values.reduce(256) { $0 + $1.capacityHint } }
     }
 
-    /// Why one of the secrets has no value in the answer. It does not fail the call.
+    /// Why one secret has no value in the response. Such a failure does not fail the call.
     struct Failure: Sendable {
-        /// As the caller gave it.
+        /// The ID as the caller gave it.
         let secretID: String
         let error: APIError
     }
 
-    /// Each secret is decided about when it is read.
+    /// Each secret is authorized individually when it is read.
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
-    static func alsoNeeds(_ input: Input, _ call: Call) -> [Right] { input.filters == nil ? [] : [Right("secretsmanager:ListSecrets")] }
+    static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] { input.filters == nil ? [] : [RequiredPermission("secretsmanager:ListSecrets")] }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         try batch(input, call).flatMap { batch throws(APIError) in
-            guard batch.capacityHint > shortAnswerByteCountMax else { return .now(batch.encoded) }
+            guard batch.capacityHint > inlineEncodingByteCountMax else { return .now(batch.encoded) }
             return try call.offload(holding: batch.capacityHint) { batch.encoded }
         }
     }
 
-    /// A batch that hands out no value may come from somebody who may read none.
-    static func needsNoRight(_ record: AuditFields) -> Bool { !record.has(.versionRead) }
+    /// A batch that returns no value may come from a caller who has no read permission.
+    static func isUnprivileged(_ record: AuditFields) -> Bool { !record.has(.versionRead) }
 
-    /// A batch that was denied one of its secrets is found among the denied calls.
-    static func finish(_ record: inout AuditFields) {
+    /// Audits the call as denied if any of its secrets was denied.
+    static func finalizeAuditRecord(_ record: inout AuditFields) {
         if record.has(.denied) { record = record.with(.denied) }
     }
 
@@ -97,21 +97,21 @@ enum BatchGetSecretValue: Operation {
         }
         guard ids.isEmpty else { throw APIError(.invalidParameter, "You can't specify a secret ID list and filters in the same request.") }
         return try page(filters, input, call).flatMap { page throws(APIError) in
-            // The list has passed the read barrier for the values as well.
+            // The listing has already passed the read barrier, which covers the values too.
             var call = call
             call.state.isCurrent = true
             return try values(of: page.ids, nextToken: page.nextToken, call)
         }
     }
 
-    /// What refuses a call by ids as a whole. The order of the checks is not known.
+    /// Validates a request that lists IDs. AWS's order of these checks is not known.
     private static func check(_ ids: [String], _ input: Input) throws(APIError) {
         guard !ids.isEmpty else { throw APIError(.invalidParameter, "You must specify a list of Secret IDs or a filter value.") }
         guard input.maxResults == nil else { throw APIError(.invalidParameter, "Max results can only be used with filters.") }
         guard ids.count <= secretsMax else {
             throw APIError(.invalidParameter, "The secret ID list has too many IDs. You can include up to \(secretsMax) secret IDs.")
         }
-        // A list has one page, so no token belongs to it.
+        // A request by IDs has only one page, so no token is valid for it.
         guard input.nextToken == nil else { throw .invalidNextToken }
         for (index, id) in ids.enumerated() where ids[..<index].contains(where: { $0.utf8.elementsEqual(id.utf8) }) {
             throw APIError(
@@ -119,7 +119,7 @@ enum BatchGetSecretValue: Operation {
         }
     }
 
-    /// The secrets that the filters select, by ARN: names are taken again, ARNs are not.
+    /// Returns the secrets that match the filters, by ARN, since names can be reused but ARNs cannot.
     private static func page(
         _ filters: [Filter], _ input: Input, _ call: Call
     ) throws(APIError) -> Reply<(ids: [String], nextToken: String?)> {
@@ -133,7 +133,8 @@ enum BatchGetSecretValue: Operation {
         }
     }
 
-    /// Reads one value after the other, behind one barrier. All of it happens at once unless a write is on its way to one of the secrets.
+    /// Reads the values in sequence after a single read barrier. This completes synchronously unless a write to one of
+    /// the secrets is in flight.
     private static func values(of ids: [String], nextToken: String?, _ call: Call) throws(APIError) -> Reply<Batch> {
         try call.state.current().flatMap { secrets throws(APIError) in
             var call = call
@@ -158,7 +159,7 @@ enum BatchGetSecretValue: Operation {
 
     private static func item(_ id: String, _ call: Call) -> Reply<Item> {
         Reply.result { () throws(APIError) in
-            // What is denied is the action of reading, whatever the call that asks for it (behaviour section 6).
+            // A denial names the GetSecretValue action, whichever operation requests the value (behaviour section 6).
             try call.services.authorizer.value(ofSecret: id, VersionSelector(), call)
         }.map { result in
             if case .failure(let error) = result { call.record(error, for: id) }

@@ -4,11 +4,11 @@ internal import Policies
 internal import Secrets
 internal import State
 
-/// DeleteSecret (behaviour 3.10). On a secret that is scheduled already it sets a new window.
+/// DeleteSecret (behaviour 3.10). For a secret that is already scheduled for deletion, it sets a new recovery window.
 enum DeleteSecret: SecretOperation {
     static let name = "DeleteSecret"
 
-    /// Days in which a secret can be restored: what the caller may name.
+    /// The allowed range of the recovery window, in days.
     static let windowDays: ClosedRange<Int64> = 7...30
 
     struct Input: SecretInput {
@@ -44,14 +44,14 @@ enum DeleteSecret: SecretOperation {
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<Output> {
         let mode = try mode(input)
-        guard !input.isForced else { return try force(secret, call) }
+        guard !input.isForced else { return try forceDelete(secret, call) }
         return try call.change(secret) { secret in .deleteSecret(secret, mode) }.map { outcome throws(APIError) in try output(outcome) }
     }
 
-    /// Succeeds also when another deletion comes first: afterwards the secret is not there, which is all that was asked for.
-    private static func force(_ target: SecretTarget, _ call: Call) throws(APIError) -> Reply<Output> {
+    /// Also succeeds if another deletion comes first, since the secret is gone either way.
+    private static func forceDelete(_ target: SecretTarget, _ call: Call) throws(APIError) -> Reply<Output> {
         try call.find(target).flatMap { record throws(APIError) in
-            guard let record else { return .now(try pretend(target, call)) }
+            guard let record else { return .now(try outputForMissingSecret(target, call)) }
             return try call.state.propose(.deleteSecret(record.reference, .immediately), in: record.account).map { outcome throws(APIError) in
                 try output(outcome)
             }
@@ -77,15 +77,16 @@ enum DeleteSecret: SecretOperation {
         return .afterWindow(days: UInt8(days))
     }
 
-    /// A forced deletion of a secret that is not there succeeds as if it had been, with an ARN of a new suffix.
-    private static func pretend(_ target: SecretTarget, _ call: Call) throws(APIError) -> Output {
+    /// A forced deletion of a nonexistent secret succeeds as if it had existed. The ARN gets a random suffix, unless
+    /// the caller gave one.
+    private static func outputForMissingSecret(_ target: SecretTarget, _ call: Call) throws(APIError) -> Output {
         guard let address = target.address else { throw .secretNotFound }
         let arn = call.services.scope.arn(account: address.key.account, SecretReference(name: address.key.name, suffix: address.suffix ?? .random()))
         return Output(secret: SecretOutput(arn), deletionDate: call.now)
     }
 }
 
-/// RestoreSecret (behaviour 3.11). On a secret that is not scheduled it succeeds as well.
+/// RestoreSecret (behaviour 3.11). Also succeeds for a secret that is not scheduled for deletion.
 enum RestoreSecret: SecretOperation {
     static let name = "RestoreSecret"
 

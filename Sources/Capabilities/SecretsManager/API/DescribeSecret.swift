@@ -63,7 +63,7 @@ struct SecretDescription: OutputStructure {
 
     /// The record has come without its deprecated versions. The member is left out when no version has a label.
     private func writeVersions(to json: inout JSONWriter) {
-        let versions = record.shownVersions
+        let versions = record.visibleVersions
         guard !versions.isEmpty else { return }
         json.name(versionsMember)
         json.beginObject()

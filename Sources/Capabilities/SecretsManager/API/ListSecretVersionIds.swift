@@ -45,7 +45,7 @@ enum ListSecretVersionIds: SecretOperation {
                 json.member("CreatedDate", version.createdAt)
                 json.name("KmsKeyIds")
                 json.beginArray()
-                json.string(version.kmsKeyID.flatMap { DefaultKey.isMeant(by: $0) ? nil : $0 } ?? defaultKeyName)
+                json.string(version.kmsKeyID.flatMap { DefaultKey.isIdentified(by: $0) ? nil : $0 } ?? defaultKeyName)
                 json.endArray()
                 json.member("ConclaveCreatedBy", ifAny: version.author)
                 json.endObject()
@@ -69,7 +69,7 @@ enum ListSecretVersionIds: SecretOperation {
     private static func page(of record: SecretRecord, _ input: Input, _ call: Call) throws(APIError) -> Output {
         let arn = call.arn(of: record)
         let scope = call.pageScope([arn.description, input.includesDeprecated ? "all" : "labelled"])
-        var remaining = record.shownVersions[...]
+        var remaining = record.visibleVersions[...]
         if let token = input.nextToken {
             // The cursor is the version that the last page ended with. Should it have been dropped since, this page begins the list anew:
             // better a version twice than one never.
@@ -79,7 +79,7 @@ enum ListSecretVersionIds: SecretOperation {
         let listed = remaining.filter { input.includesDeprecated || $0.isLabelled }
         var page = listed.prefix(Int(input.maxResults))
         for (place, version) in zip(page.indices, page) {
-            if let key = try call.store.ask({ try $0.keyID(of: version) }) { page[place].kmsKeyID = key.arn(in: call.services.scope) }
+            if let key = try call.store.runQuery({ try $0.keyID(of: version) }) { page[place].kmsKeyID = key.arn(in: call.services.scope) }
         }
         var nextToken: String?
         if page.count < listed.count, let last = page.last {

@@ -4,7 +4,7 @@ internal import Replicas
 internal import Secrets
 internal import State
 
-/// Lists in pages, for ListSecrets and BatchGetSecretValue.
+/// Pagination for ListSecrets and BatchGetSecretValue.
 extension Call {
     func list(_ query: ListQuery, _ filters: FilterSet, token: String?, _ scope: PageTokens.Scope) throws(APIError) -> Reply<SecretPage> {
         var query = query
@@ -18,6 +18,7 @@ extension Call {
 }
 
 extension Filter {
-    /// What a page token is bound to: with the number of values before them, no two filters give the same list.
+    /// The parameters that a page token is bound to. The values are prefixed with their count, so that no two filters
+    /// produce the same list.
     var tokenParameters: [String] { [key ?? "", String(values?.count ?? -1)] + (values ?? []) }
 }

@@ -9,7 +9,7 @@ internal import State
 enum PolicyName {
     static let `default` = "default"
 
-    /// For Put and Delete: another name than `default` cannot be written.
+    /// Only the policy named `default` can be put or deleted.
     static func checkWritable(_ name: String?) throws(APIError) {
         guard name == nil || name == `default` else {
             throw APIError(.invalidParameter, "The only policy name that can be put or deleted is \(`default`).")
@@ -17,7 +17,7 @@ enum PolicyName {
     }
 }
 
-/// ARN, Name, and the policy's name. Older models do not have the last member and ignore it.
+/// ARN, Name and PolicyName. Clients with older API models ignore PolicyName.
 struct PolicyOutput: OutputStructure {
     let secret: SecretOutput
     var name = PolicyName.default
@@ -52,29 +52,31 @@ package enum PutResourcePolicy: SecretOperation {
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<PolicyOutput> {
         try PolicyName.checkWritable(input.policyName)
-        // The order of the checks on the document and on the secret is not known. A secret that is not there says so first, so that nobody
-        // mends a document in vain.
-        return try call.requireLive(secret).flatMap { _ throws(APIError) in try call.read(policy: input.policy) }.flatMap { policy throws(APIError) in
-            guard input.blocksPublicPolicy != true || !policy.meaning.isPublic else { throw APIError(.publicPolicy, APIError.publicPolicyMessage) }
-            return try call.change(secret) { secret in .putResourcePolicy(secret, policy: policy.stored) }
+        // AWS's order of the checks on the document and on the secret is not known. A missing secret is reported first,
+        // so that the caller does not fix the document in vain.
+        return try call.requireLive(secret).flatMap { _ throws(APIError) in try call.parse(policy: input.policy) }.flatMap { policy throws(APIError) in
+            guard input.blocksPublicPolicy != true || !policy.parsed.isPublic else { throw APIError(.publicPolicy, APIError.publicPolicyMessage) }
+            return try call.change(secret) { secret in .putResourcePolicy(secret, policy: policy.storedText) }
         }.map { outcome throws(APIError) in PolicyOutput(secret: try SecretOutput(outcome)) }
     }
 }
 
-/// DeleteResourcePolicy (behaviour 3.16): succeeds without a policy, too.
+/// DeleteResourcePolicy (behaviour 3.16). Also succeeds if there is no policy.
 ///
-/// Then it is answered as a read, without an entry in the log: External Secrets Operator calls it at every refresh of a PushSecret.
+/// In that case it is served as a read, without a log entry, because External Secrets Operator calls it on every
+/// refresh of a PushSecret.
 enum DeleteResourcePolicy: SecretOperation {
     static let name = "DeleteResourcePolicy"
 
     static func run(_ input: PolicyInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<PolicyOutput> {
         try PolicyName.checkWritable(input.policyName)
         return try call.current().flatMap { call throws(APIError) in
-            // A root's key may have been disabled while this node was behind. For a change, `apply` would tell.
+            // Rechecks the caller, since a root's key may have been disabled while this node was lagging. For a write,
+            // `apply` would detect that.
             _ = try call.services.authorizer.rights(of: call)
             return try call.require(secret).flatMap { record throws(APIError) in
-                // A replica in another region refuses, whether it has a policy or not.
-                guard record.refusalOfChanges == nil else { return try delete(from: secret, call) }
+                // A replica of another region's secret must refuse, whether or not it has a policy.
+                guard record.readOnlyRefusal == nil else { return try delete(from: secret, call) }
                 return try call.policy(secret).flatMap { found throws(APIError) in
                     guard found.policy == nil else { return try delete(from: secret, call) }
                     return .now(PolicyOutput(secret: SecretOutput(found.arn)))
@@ -90,7 +92,7 @@ enum DeleteResourcePolicy: SecretOperation {
     }
 }
 
-/// A secret, and perhaps the name of one of its policies.
+/// A secret's ID, and optionally the name of one of its policies.
 struct PolicyInput: SecretInput {
     let secretID: String
     let policyName: String?
@@ -101,7 +103,7 @@ struct PolicyInput: SecretInput {
     }
 }
 
-/// GetResourcePolicy (behaviour 3.16). Terraform calls it at every refresh: no policy is no error.
+/// GetResourcePolicy (behaviour 3.16). Terraform calls it on every refresh; a missing policy is not an error.
 enum GetResourcePolicy: SecretOperation {
     static let name = "GetResourcePolicy"
     static let isReadOnly = true
@@ -126,7 +128,7 @@ enum GetResourcePolicy: SecretOperation {
             guard input.policyName == nil || input.policyName == PolicyName.default else {
                 throw APIError(.resourceNotFound, "Secrets Manager can't find the specified resource policy.")
             }
-            return try call.shown(policy: found.policy).map { Output(names: PolicyOutput(secret: SecretOutput(found.arn)), policy: $0) }
+            return try call.displayText(policy: found.policy).map { Output(names: PolicyOutput(secret: SecretOutput(found.arn)), policy: $0) }
         }
     }
 }

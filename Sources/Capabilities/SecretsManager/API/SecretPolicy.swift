@@ -4,30 +4,30 @@ internal import Policies
 internal import Secrets
 internal import State
 
-/// A document that may hang on a secret (behaviour 3.16).
+/// A validated resource policy for a secret (behaviour 3.16).
 struct SecretPolicy: Sendable {
-    let meaning: Policy
-    /// The text, with the unique ids of the users and roles that it names: so a grant ends with whom it was made to, and is none for the next one of
-    /// that name.
-    let stored: String
+    let parsed: Policy
+    /// The text to store, with users and roles replaced by their unique IDs. A grant thus ends when its principal is
+    /// deleted, and does not pass to a later principal of the same name.
+    let storedText: String
 }
 
 extension Call {
-    /// Reads a document that the caller wants to hang on a secret.
+    /// Parses a policy document that the caller wants to attach to a secret.
     ///
-    /// - Throws: For what is no policy, and for accounts, users and roles that are not in this cluster.
-    func read(policy document: String) throws(APIError) -> Reply<SecretPolicy> {
-        let meaning: Policy
-        do throws(PolicyError) { meaning = try Policy(document, for: .resource) } catch { throw APIError(error) }
+    /// - Throws: If the document is not a valid policy, or names an account, user or role that is not in this cluster.
+    func parse(policy document: String) throws(APIError) -> Reply<SecretPolicy> {
+        let parsed: Policy
+        do throws(PolicyError) { parsed = try Policy(document, for: .resource) } catch { throw APIError(error) }
         return try upToDateDirectory().map { directory throws(APIError) in
             let stored = try PolicyText.replacingPrincipals(in: document) { name throws(APIError) in try directory.id(ofPrincipal: name) }
-            return SecretPolicy(meaning: meaning, stored: stored)
+            return SecretPolicy(parsed: parsed, storedText: stored)
         }
     }
 
-    /// The document as its author wrote it, byte for byte, but for the present ARNs of the users and roles that it names. Of one who is gone the
-    /// unique id is left.
-    func shown(policy stored: String?) throws(APIError) -> Reply<String?> {
+    /// Returns a stored document as its author wrote it, byte for byte, except that users and roles appear under their
+    /// current ARNs. A deleted principal appears as its unique ID.
+    func displayText(policy stored: String?) throws(APIError) -> Reply<String?> {
         guard let stored else { return .now(nil) }
         return try upToDateDirectory().map { directory throws(APIError) in
             try PolicyText.replacingPrincipals(in: stored) { name throws(APIError) in try directory.arn(ofPrincipal: name) }

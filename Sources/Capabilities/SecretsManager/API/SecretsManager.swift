@@ -8,11 +8,11 @@ extension Service {
     package static let secretsManager = Service(
         name: "secretsmanager", format: .json(targetPrefix: "secretsmanager."),
         operations: [
-            CreateSecret.self,
+            CreateSecretOperation.self,
             GetSecretValue.self,
             BatchGetSecretValue.self,
             PutSecretValue.self,
-            UpdateSecret.self,
+            UpdateSecretOperation.self,
             UpdateSecretVersionStage.self,
             DescribeSecret.self,
             ListSecrets.self,

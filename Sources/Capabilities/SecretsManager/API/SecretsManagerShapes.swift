@@ -1,8 +1,8 @@
 internal import API
 internal import Secrets
 
-/// The shapes of AWS's model that only operations of this module meet, under the model's names (behaviour 1.6; botocore `2017-10-17`, and 1.44.5
-/// for the newest). Every number here is AWS's.
+/// The shapes of AWS's model that only this module's operations use, under the model's names (behaviour 1.6; botocore
+/// `2017-10-17`, and 1.44.5 for the newest). All numbers here are AWS's.
 extension Shapes {
     static let type = StringShape(0...256)
     /// Its length is checked by BatchGetSecretValue itself.
@@ -32,12 +32,12 @@ extension Shapes {
     static let rotationToken = SecretTextShape(length: 36...256, pattern: .rotationToken)
 }
 
-extension Pattern {
+extension ShapePattern {
     /// `FilterValueStringType`.
-    static let filterValue = Pattern(
+    static let filterValue = ShapePattern(
         #"^\!?[a-zA-Z0-9 :_@\/\+\=\.\-\!]*$"#, of: CharacterSet128(CharacterSet128.alphanumerics + " :_@/+=.-!"), allowsEmpty: true)
     /// `RotationTokenType`.
-    static let rotationToken = Pattern(#"^[a-zA-Z0-9\-]+$"#, of: CharacterSet128(CharacterSet128.alphanumerics + "-"))
+    static let rotationToken = ShapePattern(#"^[a-zA-Z0-9\-]+$"#, of: CharacterSet128(CharacterSet128.alphanumerics + "-"))
     /// `PolicyNameType` (model 1.44.5).
-    static let policyName = Pattern(#"[0-9A-Za-z\-\_]+"#, of: CharacterSet128(CharacterSet128.alphanumerics + "-_"))
+    static let policyName = ShapePattern(#"[0-9A-Za-z\-\_]+"#, of: CharacterSet128(CharacterSet128.alphanumerics + "-_"))
 }

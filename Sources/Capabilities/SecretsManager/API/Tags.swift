@@ -11,7 +11,7 @@ enum Tags {
     /// - Throws: InvalidRequestException for more tags than a secret can have; InvalidParameterException for a tag without key (the text is
     ///   not known), a reserved key, or a key that occurs twice.
     static func parse(_ inputs: [TagInput]) throws(APIError) -> [Tag] {
-        guard inputs.count <= Limits.tagsPerSecretMax else { throw APIError(.tooManyTags) }
+        guard inputs.count <= StateLimits.tagsPerSecretMax else { throw APIError(.tooManyTags) }
         var tags: [Tag] = []
         var keys: Set<TagKey> = []
         for input in inputs {

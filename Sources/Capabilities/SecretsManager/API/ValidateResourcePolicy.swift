@@ -3,8 +3,8 @@ internal import JSON
 internal import Policies
 internal import Secrets
 
-/// ValidateResourcePolicy (behaviour 3.16): a document with a fault of form is refused as by PutResourcePolicy; a public one, or one that would keep
-/// the caller from ever changing it, gets an entry in ValidationErrors.
+/// ValidateResourcePolicy (behaviour 3.16). A malformed document is refused, as by PutResourcePolicy. A public policy,
+/// or one that would prevent the caller from changing it again, gets an entry in ValidationErrors.
 package enum ValidateResourcePolicy: Operation {
     static let name = "ValidateResourcePolicy"
     static let cost = CostClass.light
@@ -19,7 +19,7 @@ package enum ValidateResourcePolicy: Operation {
         }
     }
 
-    /// What is wrong with a document, as AWS's clients show it.
+    /// A problem with a document, as AWS's clients show it.
     enum Finding: Sendable {
         case isPublic
         case locksCallerOut
@@ -27,7 +27,8 @@ package enum ValidateResourcePolicy: Operation {
         fileprivate var checkName: String {
             switch self {
             case .isPublic: "BlockPublicPolicyCheck"
-            // AWS has this check, but its name and sentence are not known. These are KMS's, for the same in a key's policy.
+            // AWS has this check, but its name and message are not known. These are modelled on KMS's equivalent check
+            // for key policies.
             case .locksCallerOut: "PolicyLockoutSafetyCheck"
             }
         }
@@ -57,21 +58,21 @@ package enum ValidateResourcePolicy: Operation {
         }
     }
 
-    /// Only the form of the id counts: AWS does not look the secret up.
+    /// Only the format of the ID is checked, since AWS does not look the secret up.
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
         guard let secretID = input.secretID else { return .any }
         return .secret(try call.target(secretID), id: secretID)
     }
 
-    static func alsoNeeds(_ input: Input, _ call: Call) -> [Right] { [Right(putting)] }
+    static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] { [RequiredPermission(putPolicyAction)] }
 
-    private static let putting = "secretsmanager:\(PutResourcePolicy.name)"
+    private static let putPolicyAction = "secretsmanager:\(PutResourcePolicy.name)"
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
-        try call.read(policy: input.policy).map { policy throws(APIError) in
+        try call.parse(policy: input.policy).map { policy throws(APIError) in
             var findings: [Finding] = []
-            if policy.meaning.isPublic { findings.append(.isPublic) }
-            if try !call.services.authorizer.wouldAllow(putting, call, under: policy.meaning) { findings.append(.locksCallerOut) }
+            if policy.parsed.isPublic { findings.append(.isPublic) }
+            if try !call.services.authorizer.wouldAllow(putPolicyAction, call, under: policy.parsed) { findings.append(.locksCallerOut) }
             return Output(findings: findings)
         }
     }

@@ -8,7 +8,8 @@ internal import Operator
 internal import Providers
 internal import State
 
-/// Has a node try all that a sign-in needs of the provider. It is no look, because it makes the node call out.
+/// Makes a node test everything that sign-in needs from the provider. It is not an admin query, because it makes the
+/// node send outbound requests.
 struct CheckSignIn: AdminRequest {
     struct Check: Codable {
         enum Result: String, Codable { case ok, warning, failed }
@@ -26,68 +27,70 @@ struct CheckSignIn: AdminRequest {
     private static let algorithms = ["RS256", "RS384", "RS512", "ES256", "ES384", "ES512"]
 
     static var envelope: String? { "signInCheck" }
-    var patienceSeconds: Int { 60 }
+    var timeoutSeconds: Int { 60 }
     var auditFields: AuditFields? { nil }
 
     func answer(on node: NodeContext) async throws -> AdminHandler.Answer {
         let services = try node.services()
         try await services.handle.catchUpUnlessStalled()
         guard let settings = try node.store.signInSettings() else { throw OperatorError("sign-in is not enabled; run 'conclave sign-in enable'") }
-        let grants = try GrantSurvey(issuer: settings.issuer, services)
-        let checks = await Self.checks(of: RelyingParty(settings: settings, services: services)) + Self.roles(grants)
+        let grants = try GrantSummary(issuer: settings.issuer, services)
+        let checks = await Self.checks(of: RelyingParty(settings: settings, services: services)) + Self.roleChecks(grants)
         return AdminHandler.Answer(json: Report(redirectUrl: settings.redirectURL, checks: checks))
     }
 
     private static func checks(of party: RelyingParty) async -> [Check] {
-        let (issuer, keys, discovery): (String, JSONWebKeySet, Discovery)
+        let (issuer, keys, discovery): (String, JSONWebKeySet, DiscoveryDocument)
         do {
             issuer = party.settings.issuer
             keys = try await party.providers.refresh(issuer).keys
             discovery = try await party.providers.discovery(of: issuer)
-        } catch { return [Check(name: "discovery", result: .failed, detail: advice(on: error))] }
-        let flaws = flaws(of: discovery, party)
+        } catch { return [Check(name: "discovery", result: .failed, detail: discoveryFailureMessage(on: error))] }
+        let problems = discoveryProblems(of: discovery, party)
         let count = keys.keyIDs.count
-        var checks = flaws.map { Check(name: "discovery", result: .failed, detail: $0) }
-        if flaws.isEmpty { checks.append(Check(name: "discovery", result: .ok, detail: "\(issuer) offers the code flow")) }
+        var checks = problems.map { Check(name: "discovery", result: .failed, detail: $0) }
+        if problems.isEmpty { checks.append(Check(name: "discovery", result: .ok, detail: "\(issuer) offers the code flow")) }
         checks.append(Check(name: "keys", result: .ok, detail: count == 1 ? "1 key" : "\(count) keys"))
-        checks += settings(party.settings, discovery)
-        return flaws.isEmpty ? checks + [await client(party, discovery)] : checks
+        checks += settingsChecks(party.settings, discovery)
+        return problems.isEmpty ? checks + [await checkClient(party, discovery)] : checks
     }
 
-    /// The sentence for a failed discovery. Only sign-in knows by which option the issuer was given.
-    static func advice(on failure: ProviderFailure) -> String {
+    /// The message for a failed discovery. The hint is added here, since only sign-in knows which option supplied the
+    /// issuer.
+    static func discoveryFailureMessage(on failure: ProviderFailure) -> String {
         failure.description + (failure.description.hasSuffix("/openid-configuration answers with status 404") ? "; check --issuer" : "")
     }
 
-    /// Tokens have the issuer as the provider spells it, and no other spelling is accepted.
-    static func misspelling(of issuer: String, by discovery: Discovery) -> String? {
+    /// Reports a configured issuer that differs from the provider's own spelling. Tokens carry the provider's spelling,
+    /// and no other is accepted.
+    static func issuerMismatch(of issuer: String, by discovery: DiscoveryDocument) -> String? {
         guard let spelled = discovery.members["issuer"]?.text, spelled != issuer else { return nil }
         return "the provider spells its URL '\(spelled)'; give exactly that as --issuer"
     }
 
-    private static func flaws(of discovery: Discovery, _ party: RelyingParty) -> [String] {
-        var flaws = misspelling(of: party.settings.issuer, by: discovery).map { [$0] } ?? []
-        if discovery.authorizationEndpoint == nil { flaws.append("the provider names no https URL as authorization_endpoint") }
-        let called = [("token_endpoint", discovery.tokenEndpoint), ("userinfo_endpoint", discovery.userinfoEndpoint)]
-        for (name, url) in called.prefix(party.settings.asksUserinfo ? 2 : 1) {
+    private static func discoveryProblems(of discovery: DiscoveryDocument, _ party: RelyingParty) -> [String] {
+        var problems = issuerMismatch(of: party.settings.issuer, by: discovery).map { [$0] } ?? []
+        if discovery.authorizationEndpoint == nil { problems.append("the provider names no https URL as authorization_endpoint") }
+        let endpoints = [("token_endpoint", discovery.tokenEndpoint), ("userinfo_endpoint", discovery.userinfoEndpoint)]
+        for (name, url) in endpoints.prefix(party.settings.asksUserinfo ? 2 : 1) {
             guard let url else {
-                flaws.append("the provider names no https URL as \(name)")
+                problems.append("the provider names no https URL as \(name)")
                 continue
             }
-            do { try party.providers.check(url, of: party.settings.issuer) } catch { flaws.append(error.description) }
+            do { try party.providers.check(url, of: party.settings.issuer) } catch { problems.append(error.description) }
         }
-        let needs = [
+        let requirements = [
             ("response_types_supported", ["code"]), ("code_challenge_methods_supported", ["S256"]),
             ("id_token_signing_alg_values_supported", algorithms),
         ]
-        for (name, values) in needs where discovery.list(name)?.contains(where: values.contains) == false {
-            flaws.append("the provider's \(name) lacks \(values.joined(separator: " or ")); enable that at the provider")
+        for (name, values) in requirements where discovery.list(name)?.contains(where: values.contains) == false {
+            problems.append("the provider's \(name) lacks \(values.joined(separator: " or ")); enable that at the provider")
         }
-        return flaws
+        return problems
     }
 
-    /// Only warnings: a provider need not list all that it supports.
-    private static func settings(_ settings: SignInSettings, _ discovery: Discovery) -> [Check] {
+    /// Produces only warnings, since a provider need not list everything that it supports.
+    private static func settingsChecks(_ settings: SignInSettings, _ discovery: DiscoveryDocument) -> [Check] {
         let wanted = [("scopes_supported", "--scope", settings.scopes), ("acr_values_supported", "--mfa-acr", settings.mfaAcr)]
         let warnings = wanted.flatMap { name, flag, values in
             values.filter { discovery.list(name)?.contains($0) == false }.map { "the provider's \(name) lacks '\($0)'; check \(flag)" }
@@ -97,11 +100,12 @@ struct CheckSignIn: AdminRequest {
         return [Check(name: "settings", result: .ok, detail: detail)]
     }
 
-    /// Redeems an invented code. A provider that accepts the client finds fault with the code alone.
-    static func client(_ party: RelyingParty, _ discovery: Discovery) async -> Check {
-        let invented = Base64URL.encode(SecureRandom.bytes(32))
+    /// Tests the client's credentials by redeeming a made-up code. A provider that accepts the client rejects only the
+    /// code.
+    static func checkClient(_ party: RelyingParty, _ discovery: DiscoveryDocument) async -> Check {
+        let fakeCode = Base64URL.encode(SecureRandom.bytes(32))
         let answer: ProviderAnswer
-        do { answer = try await party.redeem(invented, verifier: invented, at: discovery) } catch {
+        do { answer = try await party.redeem(fakeCode, verifier: fakeCode, at: discovery) } catch {
             let refusal = FlowRefusal(error)
             return Check(name: "client", result: .failed, detail: refusal.cause ?? refusal.message)
         }
@@ -115,7 +119,7 @@ struct CheckSignIn: AdminRequest {
         return Check(name: "client", result: isOAuth ? .warning : .failed, detail: "\(cause), where invalid_grant is expected; try to sign in")
     }
 
-    private static func roles(_ grants: GrantSurvey) -> [Check] {
+    private static func roleChecks(_ grants: GrantSummary) -> [Check] {
         let count = grants.currentCount
         let stale = grants.warning.map { [Check(name: "roles", result: .warning, detail: $0)] }
         guard count > 0 else {

@@ -17,7 +17,7 @@ extension SignInCommands {
         @OptionGroup var node: RunningNode
 
         func run() async throws {
-            let json = try node.ask(CheckSignIn())
+            let json = try node.sendRequest(CheckSignIn())
             let report = try JSONText.value(CheckSignIn.Report.self, from: json)
             if node.format == .json {
                 FileHandles.print(json)

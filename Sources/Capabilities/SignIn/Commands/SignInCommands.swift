@@ -20,8 +20,8 @@ struct SignInCommands: AsyncParsableCommand {
         @OptionGroup var node: RunningNode
 
         func run() async throws {
-            let ended = try JSONText.value(SignInRequest.Ended.self, from: try node.ask(SignInRequest.disable))
-            show(ended, as: node.format, "Sign-in is disabled. Ended \(counted(sessions: ended.endedSessions)).\n")
+            let ended = try JSONText.value(SignInRequest.Ended.self, from: try node.sendRequest(SignInRequest.disable))
+            show(ended, as: node.format, "Sign-in is disabled. Ended \(describeCount(sessions: ended.endedSessions)).\n")
         }
     }
 
@@ -37,16 +37,16 @@ struct SignInCommands: AsyncParsableCommand {
                   conclave sign-in end alice@example.org
                 """)
 
-        @OptionGroup var options: LookOptions
+        @OptionGroup var options: AdminQueryOptions
         @Argument(help: "Any name that the provider sent for the person: an address, a user name, or the subject.")
         var person: String
 
         func run() async throws {
             let (ended, place): (SignInRequest.Ended, String)
-            let lookout = try options.connect()
-            switch lookout {
+            let transport = try options.connect()
+            switch transport {
             case .node(let node):
-                ended = try JSONText.value(SignInRequest.Ended.self, from: try node.ask(SignInRequest.end(person: person)))
+                ended = try JSONText.value(SignInRequest.Ended.self, from: try node.sendRequest(SignInRequest.end(person: person)))
                 place = "in this region"
             case .api(let client):
                 ended = try await endRemotely(client)
@@ -59,17 +59,17 @@ struct SignInCommands: AsyncParsableCommand {
                 ended, as: options.format,
                 ended.endedSessions == 0
                     ? "Nobody called '\(name)' has a session \(place). \(hint ?? "'conclave sign-in sessions' lists those who have.")\n"
-                    : "Ended \(counted(sessions: ended.endedSessions)) of \(who), and all derived sessions.\n")
+                    : "Ended \(describeCount(sessions: ended.endedSessions)) of \(who), and all derived sessions.\n")
             if ended.endedSessions == 0 {
-                FileHandles.say("Warning: no session was ended. If the person is signed in under another name, they still have access.")
-            } else if case .api = lookout {
-                FileHandles.say("Sessions in roles of other accounts go on. To end those too, run this command on a node.")
+                FileHandles.printToStandardError("Warning: no session was ended. If the person is signed in under another name, they still have access.")
+            } else if case .api = transport {
+                FileHandles.printToStandardError("Sessions in roles of other accounts remain active. To end those too, run this command on a node.")
             }
         }
 
         private func endRemotely(_ client: ReconnectingClient) async throws -> SignInRequest.Ended {
             let request = JSONWriter.text { $0.member("Person", person) }
-            let json = try await client.call(EndSignInSessions.name, Array(request.utf8), takesStale: false)
+            let json = try await client.call(EndSignInSessions.name, Array(request.utf8), allowsStaleRead: false)
             let answer = try JSONReader.read(json.bytes)
             func list(_ name: String) -> [String]? { if case .array(let values)? = answer[name] { values.compactMap(\.text) } else { nil } }
             guard let count = answer["EndedSessions"]?.integer(in: 0...Int.max) else {
@@ -85,15 +85,15 @@ struct SignInCommands: AsyncParsableCommand {
             commandName: "sessions",
             abstract: "List who is signed in to this region.", discussion: "Example:\n  conclave sign-in sessions alice@example.org")
 
-        @OptionGroup var options: LookOptions
+        @OptionGroup var options: AdminQueryOptions
         @Argument(help: "Only the sessions of this person, by any name that the provider sent.")
         var person: String?
 
         func run() async throws {
-            let lookout = try options.connect()
-            var all = try await lookout.ask(ListSignInSessions(person: person))
+            let transport = try options.connect()
+            var all = try await transport.send(ListSignInSessions(person: person))
             while let token = all.nextToken {
-                let page = try await lookout.ask(ListSignInSessions(person: person, nextToken: token))
+                let page = try await transport.send(ListSignInSessions(person: person, nextToken: token))
                 all.sessions += page.sessions
                 all.nextToken = page.nextToken
             }
@@ -104,11 +104,11 @@ struct SignInCommands: AsyncParsableCommand {
             }
             FileHandles.print(
                 rows.isEmpty ? "No sessions.\n" : TextTable.text(["PERSON", "ROLE", "CLIENT", "FROM", "MFA", "STARTED", "ENDS"], rows))
-            if let notice = all.notice { FileHandles.say(notice) }
+            if let notice = all.notice { FileHandles.printToStandardError(notice) }
         }
     }
 
-    static func counted(sessions count: Int) -> String { count == 1 ? "1 session" : "\(count) sessions" }
+    static func describeCount(sessions count: Int) -> String { count == 1 ? "1 session" : "\(count) sessions" }
 
     private static func show(_ ended: SignInRequest.Ended, as format: OutputFormat, _ sentence: String) {
         if format == .json { return FileHandles.print(JSONText.line(ended)) }

@@ -52,17 +52,17 @@ extension SignInCommands {
         }
 
         func run() async throws {
-            let json = try node.ask(
-                SignInRequest.enable(try settings, clientSecret: try clientSecretFile.map(Self.secret), try provider.reach(), isForced: force))
+            let json = try node.sendRequest(
+                SignInRequest.enable(try settings, clientSecret: try clientSecretFile.map(Self.secret), try provider.connectionSettings(), isForced: force))
             if !scope.isEmpty, !scope.contains("email") {
-                FileHandles.say("Warning: --scope replaces the default scopes. Without --scope email, grants by address or domain may admit nobody.")
+                FileHandles.printToStandardError("Warning: --scope replaces the default scopes. Without --scope email, grants by address or domain may admit nobody.")
             }
             if nameClaim?.lowercased() == "email" {
-                FileHandles.say("Warning: --name-claim email also takes addresses without email_verified. People must not be able to change theirs.")
+                FileHandles.printToStandardError("Warning: --name-claim email also takes addresses without email_verified. People must not be able to change theirs.")
             }
             if node.format == .json { return FileHandles.print(json) }
             let answer = try JSONText.value(SignInRequest.Enabled.self, from: json)
-            let ended = answer.endedSessions == 0 ? "" : " Ended \(counted(sessions: answer.endedSessions)) of the former provider or client."
+            let ended = answer.endedSessions == 0 ? "" : " Ended \(describeCount(sessions: answer.endedSessions)) of the former provider or client."
             FileHandles.print(
                 """
                 Sign-in is enabled, but the settings are not tested yet.\(ended)
@@ -71,12 +71,12 @@ extension SignInCommands {
                 To admit people: conclave sign-in grant --group GROUP --role ROLE
 
                 """)
-            if let warning = answer.warning { FileHandles.say(warning.asOneLine) }
+            if let warning = answer.warning { FileHandles.printToStandardError(warning.asOneLine) }
         }
 
         private var settings: SignInSettings {
             get throws(CommandFailure) {
-                // As browsers write an origin.
+                // Normalizes the public URL the way browsers serialize an origin.
                 var settings = SignInSettings(
                     issuer: issuer, clientId: clientId, publicUrl: Issuer(url: publicUrl).map { "https://\($0.name)" } ?? "")
                 if !scope.isEmpty { settings.scopes = ["openid"] + scope.filter { $0 != "openid" } }

@@ -7,7 +7,8 @@ internal import Encodings
 internal import JSON
 internal import NIOCore
 
-/// Both commands are clients of the public API, and change nothing but a role's trust policy.
+/// `grant` and `revoke` are clients of the public API, and only edit a role's trust policy (`grant` creates the role if
+/// needed).
 extension SignInCommands {
     struct Grant: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
@@ -47,7 +48,7 @@ extension SignInCommands {
             let next = "The role is new, and has no rights yet: conclave access grant --role \(target.name) --read 'FOLDER/*'\n"
             options.show(
                 Change(role: arn, changed: changed != nil, created: role == nil),
-                "\(target.words) can \(changed == nil ? "already " : "")sign in to the role \(target.name).\n" + (role == nil ? next : ""))
+                "\(target.granteeDescription) can \(changed == nil ? "already " : "")sign in to the role \(target.name).\n" + (role == nil ? next : ""))
         }
     }
 
@@ -78,7 +79,7 @@ extension SignInCommands {
             options.show(
                 Change(role: role.arn, changed: true, created: false),
                 "Removed the grant. Credentials that were issued by it expire within 15 minutes.\n")
-            if grant.isMentioned(in: policy) { FileHandles.say("Another statement has the same name in it: \(advice).") }
+            if grant.isMentioned(in: policy) { FileHandles.printToStandardError("Another statement has the same name in it: \(advice).") }
         }
     }
 
@@ -89,7 +90,7 @@ extension SignInCommands {
     }
 }
 
-/// Who is granted which role.
+/// The grantee (a group, an address or a domain) and the role.
 struct GrantOptions: ParsableArguments {
     @Option(help: "A group, exactly as the provider's tokens name it.")
     var group: String?
@@ -100,10 +101,10 @@ struct GrantOptions: ParsableArguments {
     @Option(name: .customLong("role"), help: ArgumentHelp("The name of a role in the caller's account.", valueName: "role"))
     var name: String
 
-    private var whom: TrustGrant.Whom { group.map { .group($0) } ?? email.map { .email($0) } ?? .domain(domain ?? "") }
+    private var grantee: TrustGrant.GrantSubject { group.map { .group($0) } ?? email.map { .email($0) } ?? .domain(domain ?? "") }
 
-    /// The start of a sentence.
-    var words: String { (group.map { "Members of \($0)" } ?? email ?? "Everybody with an address at \(domain ?? "")").asOneLine }
+    /// Describes the grantee, for use at the start of a sentence.
+    var granteeDescription: String { (group.map { "Members of \($0)" } ?? email ?? "Everybody with an address at \(domain ?? "")").asOneLine }
 
     func validate() throws {
         let given = [group, email, domain].compactMap { $0 }
@@ -131,10 +132,10 @@ struct GrantOptions: ParsableArguments {
         let fields = try await client.callerARN().split(separator: ":", omittingEmptySubsequences: false).map(String.init)
         guard fields.count > 4 else { throw CommandFailure(description: "the endpoint does not say who calls it; check --endpoint-url") }
         let provider = settings.providerARN(account: fields[4], partition: fields[1])
-        return TrustGrant(whom: whom, provider: provider, requiresSecondFactor: requiresSecondFactor)
+        return TrustGrant(grantee: grantee, provider: provider, requiresSecondFactor: requiresSecondFactor)
     }
 
-    /// - Returns: Nil if there is none.
+    /// - Returns: Nil if the role does not exist.
     func role(by client: CommandClient) async throws -> (arn: String, text: String, policy: JSONValue)? {
         let answer = try await client.iam("GetRole", ["RoleName": name], unless: "NoSuchEntity")
         guard let arn = answer.text("Arn") else { return nil }

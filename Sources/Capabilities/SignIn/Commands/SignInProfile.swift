@@ -14,7 +14,7 @@ extension SignInCommands {
                   conclave sign-in profile --ca-path /etc/conclave/ca.pem > conclave-profile.ini
                 """)
 
-        /// The program that gives other clients the credentials.
+        /// The program that supplies credentials to other clients.
         enum Helper: String, ExpressibleByArgument, CaseIterable { case aws, conclave }
 
         @Option(help: "The name of the profile.")
@@ -23,18 +23,18 @@ extension SignInCommands {
         var caPath: String?
         @Option(help: "The program that people sign in with, for 'credential_process' of the second profile.")
         var helper = Helper.aws
-        @OptionGroup var options: LookOptions
+        @OptionGroup var options: AdminQueryOptions
 
         func run() async throws {
-            let name = try Given(text: name, origin: "--name").read(SharedConfig.profileName)
+            let name = try RawSetting(text: name, origin: "--name").parse(SharedConfig.profileName)
             if let caPath, caPath.isEmpty || caPath.hasPrefix("~") || caPath != caPath.asOneLine.trimmed {
                 throw CommandFailure(description: "--ca-path takes a full path on one line, without '~', which AWS's tools do not expand")
             }
-            let answer = try await options.connect().ask(DescribeSignIn())
+            let answer = try await options.connect().send(DescribeSignIn())
             guard let settings = answer.settings else {
                 throw CommandFailure(description: "sign-in is not enabled in \(answer.region); an operator runs 'conclave sign-in enable' on a node")
             }
-            let endpoint = try Given(text: settings.publicUrl, origin: "the public URL").read(APIEndpoint.read)
+            let endpoint = try RawSetting(text: settings.publicUrl, origin: "the public URL").parse(APIEndpoint.parse)
             let common = """
                 region = \(answer.region)
                 endpoint_url = \(endpoint.url)
@@ -42,7 +42,7 @@ extension SignInCommands {
                 services = \(name)
                 """
             let process = helper == .aws ? "aws configure export-credentials" : "conclave agent credentials"
-            // It begins with an empty line: the file to which people append it may lack its last line feed.
+            // The text starts with an empty line, since the file that it is appended to may lack a final newline.
             let text = """
 
                 # To sign in: \(helper.rawValue) login --profile \(name)

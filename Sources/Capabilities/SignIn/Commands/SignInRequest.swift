@@ -9,34 +9,34 @@ internal import Operator
 internal import Providers
 internal import State
 
-/// What the operator's commands of `conclave sign-in` ask of a running node.
+/// The admin requests that the `conclave sign-in` commands send to a running node.
 enum SignInRequest: AdminRequest {
-    /// The body is an ``Enabled``.
-    case enable(SignInSettings, clientSecret: String?, ProviderReach, isForced: Bool)
-    /// The body is an ``Ended``, as for `end`.
+    /// The response is an ``Enabled``.
+    case enable(SignInSettings, clientSecret: String?, ProviderConnectionSettings, isForced: Bool)
+    /// The response is an ``Ended``, as it is for `end`.
     case disable
     case end(person: String)
 
     struct Enabled: Codable {
         let redirectUrl: String
-        /// Those of the issuer or client before.
+        /// The number of ended sessions, which belonged to the previous issuer or client.
         let endedSessions: Int
-        /// Of grants that name another issuer, if the issuer is new.
+        /// If the issuer is new, warns about grants that name a different issuer.
         let warning: String?
     }
 
     struct Ended: Codable {
         let endedSessions: Int
-        /// They have sessions of their own.
+        /// The paired regions, which keep their own sessions.
         let otherRegions: [String]
-        /// Of people who have sessions, if the name matches nobody and is near theirs.
+        /// If the name matches nobody, similar names of people who have sessions.
         var similarNames: [String]?
-        /// The session names of those who were meant.
+        /// The session names of the people who matched.
         var people: [String]?
     }
 
     static var envelope: String? { "signIn" }
-    var patienceSeconds: Int { 60 }
+    var timeoutSeconds: Int { 60 }
 
     var auditFields: AuditFields? {
         switch self {
@@ -57,16 +57,16 @@ enum SignInRequest: AdminRequest {
         let regions = try store.pairedClusters().map(\.name)
         switch self {
         case .enable(let settings, let secret, let reach, let isForced):
-            try settings.check(takesShortSessions: services.takesShortSchedules)
+            try settings.check(allowsShortSessions: services.takesShortSchedules)
             let wrapped = secret.map {
-                store.keyring.wrapCredential(SecretBytes(copying: $0.utf8.span.bytes), accessKeyID: StoredSettings.secretID, account: "")
+                store.keyring.wrapCredential(SecretBytes(copying: $0.utf8.span.bytes), accessKeyID: StoredSignInSettings.secretID, account: "")
             }
-            let former = try store.signInSettings()
-            if let former, !former.isSameClient(as: settings), !isForced { try await Self.tryOut(settings, secret: secret, reach, services) }
-            let endedCount = former?.isSameClient(as: settings) == false ? sessions.count : 0
-            let warning = former?.issuer == settings.issuer ? nil : try GrantSurvey(issuer: settings.issuer, services).warning
+            let previous = try store.signInSettings()
+            if let previous, !previous.isSameClient(as: settings), !isForced { try await Self.verifyProvider(settings, secret: secret, reach, services) }
+            let endedCount = previous?.isSameClient(as: settings) == false ? sessions.count : 0
+            let warning = previous?.issuer == settings.issuer ? nil : try GrantSummary(issuer: settings.issuer, services).warning
             try await providers.allowForSignIn(settings.issuer, reach)
-            try await change(.configure(StoredSettings(settings: settings, wrappedSecret: wrapped)), on: node)
+            try await change(.configure(StoredSignInSettings(settings: settings, wrappedSecret: wrapped)), on: node)
             try await providers.releaseSignInIssuers(except: settings.issuer, services.identities)
             return AdminHandler.Answer(json: Enabled(redirectUrl: settings.redirectURL, endedSessions: endedCount, warning: warning))
         case .disable:
@@ -76,9 +76,10 @@ enum SignInRequest: AdminRequest {
         case .end(let name):
             guard (1...255).contains(name.utf8.count) else { throw OperatorError("name the person as 'conclave sign-in sessions' shows them") }
             if try store.signInSettings() != nil { try await change(.endPerson(name), on: node) }
-            let people = sessions.map(\.person).filter { $0.isCalled(name) }
+            let people = sessions.map(\.person).filter { $0.hasName(name) }
             let subjects = Set(people.map(\.subject))
-            // Until the upgrade is finished, `apply` knows only the verified names.
+            // Until the cluster upgrade is finished, `apply` matches only verified names, so each subject is also ended
+            // explicitly.
             if try store.level() < .v0_10 { for subject in subjects { try await change(.endPerson(subject), on: node) } }
             var ended = Ended(endedSessions: sessions.count { subjects.contains($0.person.subject) }, otherRegions: regions)
             ended.people = Set(people.map(\.name)).sorted()
@@ -87,21 +88,21 @@ enum SignInRequest: AdminRequest {
         }
     }
 
-    /// Throws unless the issuer's discovery works, and it accepts the client. An issuer that is allowed already is asked by its rule, which a
-    /// refusal must not change.
-    private static func tryOut(_ settings: SignInSettings, secret: String?, _ reach: ProviderReach, _ services: Services) async throws {
+    /// Throws unless the issuer's discovery works and the issuer accepts the client. An issuer that is already allowed
+    /// is contacted under its existing rule, which a failed test must not change.
+    private static func verifyProvider(_ settings: SignInSettings, secret: String?, _ reach: ProviderConnectionSettings, _ services: Services) async throws {
         let (providers, issuer) = (services.state.component(IdentityProviders.self), settings.issuer)
         if try !providers.allows(issuer) { try await providers.allowForSignIn(issuer, reach) }
         var failure: String?
         do {
             let discovery = try await providers.refresh(issuer).discovery
-            failure = discovery.flatMap { CheckSignIn.misspelling(of: issuer, by: $0) }.map { "issuer fails: \($0)" }
+            failure = discovery.flatMap { CheckSignIn.issuerMismatch(of: issuer, by: $0) }.map { "issuer fails: \($0)" }
         } catch {
-            failure = "issuer fails: \(CheckSignIn.advice(on: error))"
+            failure = "issuer fails: \(CheckSignIn.discoveryFailureMessage(on: error))"
         }
         if failure == nil {
             let party = RelyingParty(settings: settings, services: services, secret: .given(secret))
-            let check = await CheckSignIn.client(party, try await providers.discovery(of: issuer))
+            let check = await CheckSignIn.checkClient(party, try await providers.discovery(of: issuer))
             if check.result == .failed { failure = "client fails: \(check.detail)" }
         }
         guard let failure else { return }
@@ -109,10 +110,10 @@ enum SignInRequest: AdminRequest {
         throw OperatorError("the settings and sessions are kept, because the new \(failure.asOneLine) (--force skips this test)")
     }
 
-    /// Returns when every node that answers has applied the command, so that not even a stale read goes by the state before.
+    /// Returns once every reachable node has applied the command, so that even stale reads see the change.
     private func change(_ command: SignInCommand, on node: NodeContext) async throws {
         let outcome = try await node.member.change(Command(command))
         guard outcome == .done else { throw OperatorError("nothing was changed (\(outcome)); run the command again") }
-        if let obstacle = try await node.spread() { throw OperatorError(obstacle) }
+        if let problem = try await node.waitForPropagation() { throw OperatorError(problem) }
     }
 }

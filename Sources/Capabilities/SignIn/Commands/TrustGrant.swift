@@ -4,9 +4,9 @@ internal import JSON
 internal import NIOCore
 internal import Policies
 
-/// What admits one group, address or domain in a trust policy. Grants of one kind share a statement.
+/// A grant that admits one group, email address or domain in a trust policy. Grants of the same kind share a statement.
 struct TrustGrant: Equatable {
-    enum Whom: Equatable {
+    enum GrantSubject: Equatable {
         case group(String)
         case email(String)
         case domain(String)
@@ -14,90 +14,91 @@ struct TrustGrant: Equatable {
 
     private static let valuesMax = PolicyError.Limit.values.rawValue
 
-    let whom: Whom
-    /// ARN.
+    let grantee: GrantSubject
+    /// The identity provider's ARN.
     let provider: String
     let requiresSecondFactor: Bool
 
-    private var key: String {
+    private var conditionKey: String {
         let issuer = Issuer(provider: provider)?.spelling ?? provider
-        return switch whom {
+        return switch grantee {
         case .group: "\(issuer):groups"
         case .email: "\(issuer):email"
         case .domain: "\(issuer):domain"
         }
     }
 
-    private var value: String {
-        switch whom {
+    private var conditionValue: String {
+        switch grantee {
         // A policy would read `${` as the start of a variable.
         case .group(let name): name.replacing("${", with: "${$}{")
         case .email(let text), .domain(let text): text.lowercased().replacing("${", with: "${$}{")
         }
     }
 
-    private var comparison: String { if case .group = whom { "ForAnyValue:StringEquals" } else { "StringEquals" } }
+    private var conditionOperator: String { if case .group = grantee { "ForAnyValue:StringEquals" } else { "StringEquals" } }
 
     private func statement(for values: [String], sid: JSONValue? = nil) -> JSONValue {
         var flags: [(String, JSONValue)] = [("conclave:SignIn", .string("true"))]
         if requiresSecondFactor { flags.append(("aws:MultiFactorAuthPresent", .string("true"))) }
         let list = values.count == 1 ? JSONValue.string(values[0]) : .array(values.map(JSONValue.string))
         let members: [(String, JSONValue)] = [
-            ("Effect", .string("Allow")), ("Principal", Self.object([("Federated", .string(provider))])), ("Action", .string(Admission.action.name)),
-            ("Condition", Self.object([("Bool", Self.object(flags)), (comparison, Self.object([(key, list)]))])),
+            ("Effect", .string("Allow")), ("Principal", Self.object([("Federated", .string(provider))])), ("Action", .string(RoleTrustCheck.action.name)),
+            ("Condition", Self.object([("Bool", Self.object(flags)), (conditionOperator, Self.object([(conditionKey, list)]))])),
         ]
         return Self.object((sid.map { [("Sid", $0)] } ?? []) + members)
     }
 
     /// - Parameter policy: Nil for a new role.
-    /// - Returns: The policy with this grant in place of any other for the same people, of whichever issuer; nil if it is so already.
+    /// - Returns: The policy with this grant replacing any other for the same grantee, from any issuer; nil if no
+    ///   change is needed.
     func adding(to policy: JSONValue?) throws(CommandFailure) -> String? {
-        let existing = Self.statements(of: policy).compactMap(read).filter { $0.values.contains(value) }.map(\.grant)
+        let existing = Self.statements(of: policy).compactMap(parseStatement).filter { $0.values.contains(conditionValue) }.map(\.grant)
         if existing == [self] { return nil }
         guard requiresSecondFactor || !existing.contains(where: \.requiresSecondFactor) else {
             throw CommandFailure(description: "this grant requires a second factor; to drop that, run 'conclave sign-in revoke' first")
         }
-        // The older version has no variables, so raising it could change what the other statements mean.
-        guard policy == nil || policy?["Version"]?.text == "2012-10-17" || !value.contains("${") else {
+        // The older policy version has no variables, so upgrading it could change the meaning of the other statements.
+        guard policy == nil || policy?["Version"]?.text == "2012-10-17" || !conditionValue.contains("${") else {
             throw CommandFailure(description: "a name with '${' needs a trust policy of the Version 2012-10-17; change the role's first")
         }
-        var statements = withoutSamePeople(Self.statements(of: policy)).filter { !Self.isPlaceholder($0) }
-        // A statement with a `Sid` is somebody's own.
-        let shared = statements.firstIndex { $0["Sid"] == nil && read($0).map { $0.grant == self && $0.values.count < Self.valuesMax } == true }
+        var statements = removingGrantee(Self.statements(of: policy)).filter { !Self.isPlaceholder($0) }
+        // A statement with a `Sid` was written by hand, so the grant is never merged into it.
+        let shared = statements.firstIndex { $0["Sid"] == nil && parseStatement($0).map { $0.grant == self && $0.values.count < Self.valuesMax } == true }
         if let shared {
-            statements[shared] = statement(for: (read(statements[shared])?.values ?? []) + [value])
+            statements[shared] = statement(for: (parseStatement(statements[shared])?.values ?? []) + [conditionValue])
         } else {
-            statements.append(statement(for: [value]))
+            statements.append(statement(for: [conditionValue]))
         }
         return Self.text(of: policy, with: statements)
     }
 
-    /// - Returns: The policy without this grant, of whichever issuer; nil if it has none.
+    /// - Returns: The policy without this grant, from any issuer; nil if the policy has no such grant.
     func removing(from policy: JSONValue) -> String? {
         let statements = Self.statements(of: policy)
-        guard statements.compactMap(read).contains(where: { $0.values.contains(value) }) else { return nil }
-        let kept = withoutSamePeople(statements)
+        guard statements.compactMap(parseStatement).contains(where: { $0.values.contains(conditionValue) }) else { return nil }
+        let kept = removingGrantee(statements)
         return Self.text(of: policy, with: kept.isEmpty ? [Self.placeholder] : kept)
     }
 
-    /// Whether the policy still has the name somewhere, as a statement that somebody wrote by hand may.
-    func isMentioned(in policy: String) -> Bool { policy.contains(Self.normalized(.string(value))) }
+    /// Whether the policy still contains the grantee's name anywhere, such as in a hand-written statement.
+    func isMentioned(in policy: String) -> Bool { policy.contains(Self.normalized(.string(conditionValue))) }
 
-    private func withoutSamePeople(_ statements: [JSONValue]) -> [JSONValue] {
+    private func removingGrantee(_ statements: [JSONValue]) -> [JSONValue] {
         statements.compactMap { statement in
-            guard let (grant, values) = read(statement), values.contains(value) else { return statement }
-            let others = values.filter { $0 != value }
+            guard let (grant, values) = parseStatement(statement), values.contains(conditionValue) else { return statement }
+            let others = values.filter { $0 != conditionValue }
             return others.isEmpty ? nil : grant.statement(for: others, sid: statement["Sid"])
         }
     }
 
-    /// - Returns: Nil unless the statement holds grants of this kind. Else this grant as that statement would have it, perhaps for an earlier
-    ///   provider, and whom the statement admits.
-    private func read(_ statement: JSONValue) -> (grant: Self, values: [String])? {
+    /// - Returns: This grant as the statement would express it, possibly for an earlier provider, and the values that
+    ///   the statement admits. Nil unless the statement holds grants of this kind.
+    private func parseStatement(_ statement: JSONValue) -> (grant: Self, values: [String])? {
         guard let provider = Self.providers(of: statement).first else { return nil }
         for requiresSecondFactor in [false, true] {
-            let grant = Self(whom: whom, provider: provider, requiresSecondFactor: requiresSecondFactor)
-            let values = Self.list(statement["Condition"]?[comparison]?[grant.key]).compactMap(\.text)
+            let grant = Self(grantee: grantee, provider: provider, requiresSecondFactor: requiresSecondFactor)
+            let values = Self.list(statement["Condition"]?[conditionOperator]?[grant.conditionKey]).compactMap(\.text)
             if Self.normalized(grant.statement(for: values)) == Self.normalized(statement) { return (grant, values) }
         }
         return nil
@@ -105,10 +106,10 @@ struct TrustGrant: Equatable {
 
     static func providers(of statement: JSONValue) -> [String] { list(statement["Principal"]?["Federated"]).compactMap(\.text) }
 
-    /// IAM takes no policy without a statement.
+    /// A statement without effect, needed because IAM rejects a policy with no statements.
     private static let placeholder = object([
         ("Sid", .string("NobodyIsGranted")), ("Effect", .string("Deny")), ("Principal", object([("AWS", .string("*"))])),
-        ("Action", .string(Admission.action.name)), ("Condition", object([("Null", object([("aws:CurrentTime", .string("true"))]))])),
+        ("Action", .string(RoleTrustCheck.action.name)), ("Condition", object([("Null", object([("aws:CurrentTime", .string("true"))]))])),
     ])
 
     private static func isPlaceholder(_ statement: JSONValue) -> Bool { normalized(statement) == normalized(placeholder) }
@@ -134,11 +135,12 @@ struct TrustGrant: Equatable {
     private static func text(_ value: JSONValue) -> String {
         var json = JSONWriter()
         value.write(to: &json)
-        // IAM takes characters beyond U+00FF only as escapes.
+        // IAM accepts characters beyond U+00FF only as escapes.
         return String(buffer: json.finish()).unicodeScalars.map { $0.value > 0xFF ? JSONEscape.byNumber($0) : String($0) }.joined()
     }
 
-    /// The same for statements that differ only in their `Sid`, the order of members, or lists of one, as those that Terraform writes do.
+    /// Returns a canonical form that ignores `Sid`, ordering and one-element lists, since Terraform writes statements
+    /// that differ in those ways.
     private static func normalized(_ value: JSONValue) -> String {
         switch value {
         case .array(let values): values.count == 1 ? normalized(values[0]) : "[\(values.map(normalized).sorted().joined(separator: ","))]"

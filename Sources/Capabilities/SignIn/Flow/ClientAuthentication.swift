@@ -1,19 +1,21 @@
 internal import Encodings
 internal import Providers
 
-/// How the cluster shows its client secret to the provider (RFC 6749, section 2.3.1). Discovery lists what a provider supports, but a client
-/// may be registered for only one of these.
+/// How the cluster presents its client secret to the identity provider (RFC 6749, section 2.3.1). Discovery lists the
+/// methods that a provider supports, but a client may be registered for only one of them.
 enum ClientAuthentication: Sendable {
     case basic
     case post
     /// For providers that do not undo the percent-encoding which the standard requires in HTTP Basic.
     case unencodedBasic
 
-    /// - Parameter known: What the provider accepted last.
-    static func order(id: String, secret: String?, _ discovery: Discovery, known: Self?) -> (first: Self, others: [Self]) {
+    /// Returns the methods in the order in which to try them.
+    ///
+    /// - Parameter lastAccepted: The method that the provider last accepted.
+    static func order(id: String, secret: String?, _ discovery: DiscoveryDocument, lastAccepted: Self?) -> (first: Self, others: [Self]) {
         guard let secret else { return (.post, []) }
         let listed = discovery.list("token_endpoint_auth_methods_supported") ?? []
-        let first = known ?? (listed.contains("client_secret_basic") || !listed.contains("client_secret_post") ? .basic : .post)
+        let first = lastAccepted ?? (listed.contains("client_secret_basic") || !listed.contains("client_secret_post") ? .basic : .post)
         let all: [Self] = [.basic, .post] + ((id + secret).percentEncoded == id + secret ? [] : [.unencodedBasic])
         return (first, all.filter { $0 != first })
     }

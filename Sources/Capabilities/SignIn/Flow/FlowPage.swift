@@ -2,17 +2,17 @@ internal import HTTPServer
 internal import NIOCore
 internal import State
 
-/// What the page of roles shows.
+/// The data shown on the role selection page.
 struct RoleChoice {
     let person: String
     let roles: [SignInRole]
     let hasMore: Bool
-    /// Of the browser.
+    /// The browser's IP address.
     let address: String?
     let region: String
 }
 
-/// A page of the sign-in, in the console's style. It has no script.
+/// An HTML page of the sign-in flow, in the console's style. It contains no scripts.
 struct FlowPage {
     static let commonHeaders = [
         HTTPHeader("Cache-Control", "no-store"), HTTPHeader("X-Content-Type-Options", "nosniff"), HTTPHeader("Referrer-Policy", "no-referrer"),
@@ -21,7 +21,7 @@ struct FlowPage {
 
     let title: String
     let content: Markup
-    /// Browsers also check it against the redirect that answers the form.
+    /// The CSP `form-action` sources. Browsers also apply them to the redirect that follows a form submission.
     var formAction = "'none'"
 
     func response(status: UInt16 = 200) -> HTTPResponse {
@@ -55,16 +55,17 @@ struct FlowPage {
         ]
         return HTTPResponse(
             status: status, contentType: "text/html; charset=utf-8", headers: Self.commonHeaders + headers, body: ByteBuffer(string: document.html),
-            isFromStranger: status != 200)
+            isUnauthenticated: status != 200)
     }
 
     static func redirect(to location: String, isFromStranger: Bool = true) -> HTTPResponse {
         let headers = commonHeaders + [HTTPHeader("Location", location)]
-        return HTTPResponse(status: 303, contentType: "text/plain", headers: headers, isFromStranger: isFromStranger)
+        return HTTPResponse(status: 303, contentType: "text/plain", headers: headers, isUnauthenticated: isFromStranger)
     }
 
-    /// For a command line, this is also the confirmation: a forwarded link must not get anybody a session unnoticed.
-    static func roles(_ choice: RoleChoice, for asked: Authorization, ticket: String) -> FlowPage {
+    /// The role selection page. For a CLI it is also the confirmation page, so that a forwarded link cannot give
+    /// someone else a session unnoticed.
+    static func roles(_ choice: RoleChoice, for authorization: OAuthAuthorizationRequest, ticket: String) -> FlowPage {
         let state: Markup = choice.hasMore ? "" : choice.roles.count == 1 ? " required checked" : " required"
         let options = choice.roles.map { role -> Markup in
             """
@@ -74,13 +75,13 @@ struct FlowPage {
         }
         let other: Markup = #"<label class="field stack">You have more roles. To use another, enter its ARN<input name="other"></label>"#
         let content: Markup = """
-            \(markup: warning(for: asked))
+            \(markup: warning(for: authorization))
             <dl class="facts">
             <div><dt>Signed in as</dt><dd>\(choice.person)</dd></div>
             <div><dt>Region</dt><dd>\(choice.region)</dd></div>
             <div><dt>Your IP address</dt><dd>\(choice.address ?? "unknown")</dd></div>
             </dl>
-            <form class="stack" method="post" action="\(asked.client == .crossDevice ? FlowPath.confirmation : FlowPath.authorize)">
+            <form class="stack" method="post" action="\(authorization.client == .crossDevice ? FlowPath.confirmation : FlowPath.authorize)">
             <input type="hidden" name="ticket" value="\(ticket)">
             <fieldset class="stack"><legend>Role</legend>
             \(markup: options + (choice.hasMore ? [other] : []))
@@ -89,13 +90,13 @@ struct FlowPage {
             </form>
             """
         return FlowPage(
-            title: asked.client == .console ? "Choose a role" : "Confirm the sign-in", content: content,
-            formAction: asked.loopbackOrigin.map { "'self' \($0)" } ?? "'self'")
+            title: authorization.client == .console ? "Choose a role" : "Confirm the sign-in", content: content,
+            formAction: authorization.loopbackOrigin.map { "'self' \($0)" } ?? "'self'")
     }
 
-    private static func warning(for asked: Authorization) -> Markup {
-        guard asked.client != .console else { return "" }
-        let place = asked.loopbackOrigin.map { "on this computer (\($0.dropFirst("http://".count)))" } ?? "on another computer"
+    private static func warning(for authorization: OAuthAuthorizationRequest) -> Markup {
+        guard authorization.client != .console else { return "" }
+        let place = authorization.loopbackOrigin.map { "on this computer (\($0.dropFirst("http://".count)))" } ?? "on another computer"
         return """
             <div class="notice stack warn"><p><strong>A command line \(place) asks to act as you.</strong></p>
             <p>Continue only if you have just run <code>aws login</code> or <code>conclave login</code> yourself. \
@@ -105,7 +106,7 @@ struct FlowPage {
 
     static func code(_ text: String, role: String) -> FlowPage {
         let content: Markup = """
-            <p>Paste this code into the command line within \(String(SignInDesk.codeMilliseconds / 60_000)) minutes.</p>
+            <p>Paste this code into the command line within \(String(SignInService.codeMilliseconds / 60_000)) minutes.</p>
             <pre id="code">\(text)</pre>
             <div class="notice stack warn"><p><strong>Give it to nobody else.</strong></p><p>It signs in as you, in the role \(role).</p></div>
             """
@@ -114,12 +115,12 @@ struct FlowPage {
 
     static let cancelled = FlowPage(title: "Sign-in cancelled", content: "<p>The command line got no access. Stop it with Ctrl-C.</p>")
 
-    /// - Parameter asked: Nil unless the client's request is known, and its redirect allowed.
-    static func refusal(_ message: String, for asked: Authorization?, restart: String?) -> FlowPage {
+    /// - Parameter authorization: Nil unless the client's request is known and its redirect URI is allowed.
+    static func refusal(_ message: String, for authorization: OAuthAuthorizationRequest?, restart: String?) -> FlowPage {
         var links: [Markup] = restart.map { [#"<a href="\#($0)">Try again</a>"#] } ?? []
-        if asked?.client == .sameDevice, let location = asked?.cancelLocation {
+        if authorization?.client == .sameDevice, let location = authorization?.cancelLocation {
             links.append(#"<a href="\#(location)">Cancel the sign-in</a>"#)
-        } else if asked?.client != .crossDevice {
+        } else if authorization?.client != .crossDevice {
             links.append(#"<a href="\#(FlowPath.console)">Open the console</a>"#)
         }
         let content: Markup = """

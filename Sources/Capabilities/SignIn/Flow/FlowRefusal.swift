@@ -1,8 +1,8 @@
 internal import Providers
 
-/// Why a step of a sign-in ends without a session.
+/// The reason that a sign-in step failed.
 struct FlowRefusal: Error, Equatable {
-    /// As the metric and the audit trail name it.
+    /// The raw values appear in the metric and in the audit trail.
     enum Reason: String, CaseIterable {
         case disabled
         case invalidRequest = "invalid_request"
@@ -21,11 +21,12 @@ struct FlowRefusal: Error, Equatable {
     }
 
     let reason: Reason
-    /// For the person: the cause, and what to do.
+    /// The message for the user: what went wrong and what to do.
     let message: String
-    /// For the node's log, where the operator has to act. Like the message, it has no code and no token.
+    /// Detail for the node's log, set when an operator has to act. Like the message, it never contains a code or a
+    /// token.
     let cause: String?
-    /// Whether an invented code could have led to it, although the reason points at the provider.
+    /// True if a forged code could have caused this failure, even though the reason blames the provider.
     var mayBeCallersFault = false
 
     init(_ reason: Reason, _ message: String, cause: String? = nil) { (self.reason, self.message, self.cause) = (reason, message, cause) }
@@ -40,7 +41,7 @@ struct FlowRefusal: Error, Equatable {
             case .unavailable: self.init(failure: .unavailable)
             case .unreachable: self = .provider("The provider does not answer.", cause: failure.description)
             case .notAllowed: self = .provider("Conclave may not connect to the provider.", cause: failure.description)
-            case .badAnswer: self = .garbage(failure.description)
+            case .badAnswer: self = .invalidProviderResponse(failure.description)
             }
         default: self.init(.unavailable, SignInFailure.unavailable.message, cause: "\(error)")
         }
@@ -52,7 +53,7 @@ struct FlowRefusal: Error, Equatable {
         case .settingsChanged: self.init(.wrongState, failure.message)
         case .unusableClaims(let cause): self.init(.invalidIDToken, failure.message, cause: cause)
         case .notAdmitted: self.init(.notAdmitted, failure.message)
-        case .used: self.init(.expiredCode, failure.message)
+        case .usedOrExpired: self.init(.expiredCode, failure.message)
         case .ended: self.init(.ended, failure.message)
         case .wrongBinding: self.init(.wrongKey, failure.message)
         case .unavailable: self.init(.unavailable, failure.message)
@@ -63,14 +64,14 @@ struct FlowRefusal: Error, Equatable {
 
     static let tooManyAttempts = Self(.tooManyAttempts, "There are too many sign-ins right now. Wait a few seconds, and reload this page.")
 
-    static func invalid(_ flaw: String) -> Self { Self(.invalidRequest, "\(flaw) Start again from the console, or with 'aws login'.") }
+    static func invalid(_ problem: String) -> Self { Self(.invalidRequest, "\(problem) Start again from the console, or with 'aws login'.") }
     static func provider(_ sentence: String, cause: String) -> Self { Self(.providerFailed, "\(sentence) \(advice)", cause: cause) }
-    static func garbage(_ cause: String) -> Self { provider("The provider's answer cannot be used.", cause: cause) }
-    static func idToken(_ flaw: String) -> Self {
-        Self(.invalidIDToken, "The provider's ID token \(flaw). \(advice)", cause: "the ID token \(flaw)")
+    static func invalidProviderResponse(_ cause: String) -> Self { provider("The provider's answer cannot be used.", cause: cause) }
+    static func invalidIDToken(_ problem: String) -> Self {
+        Self(.invalidIDToken, "The provider's ID token \(problem). \(advice)", cause: "the ID token \(problem)")
     }
 
-    /// Of a page.
+    /// The HTTP status of the error page.
     var status: UInt16 {
         switch reason {
         case .invalidRequest, .wrongState, .expiredCode, .wrongVerifier, .invalidProof, .wrongKey, .ended: 400
@@ -82,8 +83,8 @@ struct FlowRefusal: Error, Equatable {
         }
     }
 
-    /// As AWS's sign-in service words it. The AWS CLI chooses its advice by `error`.
-    var wireForm: (status: UInt16, type: String, error: String) {
+    /// The error as AWS's sign-in service would report it. The AWS CLI picks its advice based on `error`.
+    var awsError: (status: UInt16, type: String, error: String) {
         switch reason {
         case .invalidRequest, .wrongState, .wrongVerifier, .invalidProof: (400, "ValidationException", "INVALID_REQUEST")
         case .expiredCode: (401, "AccessDeniedException", "AUTHCODE_EXPIRED")

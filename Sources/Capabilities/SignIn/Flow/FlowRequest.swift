@@ -2,34 +2,36 @@ internal import Encodings
 internal import HTTPServer
 internal import NIOCore
 
-/// What the steps of a sign-in need of an HTTP request, whose own bytes do not outlast the event loop's turn.
+/// A copy of the parts of an HTTP request that the sign-in steps need. The request's own bytes are only valid during
+/// the current event loop callback.
 struct FlowRequest: Sendable {
-    /// Room for a sealed ``Person``, and for the rest of its form.
+    /// Large enough for a sealed ``Person`` and the rest of the form.
     static let bodyByteCountMax = 2 * Person.byteCountMax
 
     let query: String
-    /// Empty if it is too long.
+    /// Empty if the body exceeds ``bodyByteCountMax``.
     let body: String
-    let proof: String?
+    let dpopProof: String?
     let origin: SignInOrigin
-    /// The address of IPv4, or the /48 of IPv6: what one party has at least.
+    /// The rate-limiting key: the IPv4 address or the IPv6 /48 prefix, since a single party can control that much.
     let network: [UInt8]
-    /// `https://HOST[:PORT]`, as the client has addressed the node.
-    let base: String
-    /// Whether the node's certificate names that host. The sender chooses the header, and may have copied it from a call to another server.
-    private let isBaseOwn: Bool
+    /// `https://HOST[:PORT]`, built from the client's Host header.
+    let baseURL: String
+    /// Whether the node's certificate covers the host in ``baseURL``. The sender controls the Host header, and may have
+    /// copied it from a request to another server.
+    private let isKnownHost: Bool
     private let cookies: String
 
     init(_ request: borrowing HTTPRequest, knownHosts: [String]) {
         query = request.query
         body = request.bodyByteCount > Self.bodyByteCountMax ? "" : request.withBody { $0.withUnsafeBytes { String(decoding: $0, as: UTF8.self) } }
-        (proof, cookies) = (request.header("dpop"), request.header("cookie") ?? "")
+        (dpopProof, cookies) = (request.header("dpop"), request.header("cookie") ?? "")
         origin = SignInOrigin(address: request.remoteAddress?.addressText, userAgent: request.header("user-agent"))
         network = Self.network(of: request.remoteAddress)
         let host = request.header("host")?.lowercased() ?? ""
-        base = "https://" + host.dropLast(host.hasSuffix(":443") ? 4 : 0)
+        baseURL = "https://" + host.dropLast(host.hasSuffix(":443") ? 4 : 0)
         let name = host.hasPrefix("[") ? host.dropFirst().prefix { $0 != "]" } : host.prefix { $0 != ":" }
-        isBaseOwn = knownHosts.contains { $0.lowercased() == name }
+        isKnownHost = knownHosts.contains { $0.lowercased() == name }
     }
 
     func cookie(_ name: String) -> String? {
@@ -37,16 +39,17 @@ struct FlowRequest: Sendable {
         return pairs.first { $0.hasPrefix(name + "=") }.map { String($0.dropFirst(name.count + 1)) }
     }
 
-    /// The ways to write `path` at the public URL, and at the node's own address if the client has used that.
+    /// Returns the accepted spellings of the URL for `path`: under the public URL, and under the node's own address if
+    /// the client used it.
     func urls(of path: String, _ settings: SignInSettings) -> [String] {
-        ([settings.publicUrl] + (isBaseOwn ? [base] : [])).flatMap { [$0 + path, $0 + ":443" + path] }
+        ([settings.publicUrl] + (isKnownHost ? [baseURL] : [])).flatMap { [$0 + path, $0 + ":443" + path] }
     }
 
     static func network(of address: SocketAddress?) -> [UInt8] {
         switch address {
         case .v4(let peer): return withUnsafeBytes(of: peer.address) { Array($0[4..<8]) }
         case .v6(let peer):
-            // Behind family, port and flow label: ipv6(7).
+            // The address follows the family, port and flow label: see ipv6(7).
             let bytes = withUnsafeBytes(of: peer.address) { Array($0[8..<24]) }
             let isMapped = bytes.starts(with: [UInt8](repeating: 0, count: 10) + [0xFF, 0xFF])
             return Array(isMapped ? bytes.suffix(4) : bytes.prefix(6))
@@ -61,7 +64,7 @@ struct FormFields {
 
     private var values: [String: String] = [:]
 
-    /// - Throws: For a name that occurs twice (RFC 6749, section 3.1).
+    /// - Throws: ``FlowRefusal`` if there are too many parameters, or if a name occurs twice (RFC 6749, section 3.1).
     init(_ text: String) throws(FlowRefusal) {
         func decoded(_ part: Substring.UTF8View) -> String {
             let text = String(decoding: part.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }, as: UTF8.self)
@@ -77,7 +80,7 @@ struct FormFields {
         }
     }
 
-    /// Nil for an empty value too.
+    /// Returns nil if the parameter is missing or empty.
     subscript(name: String) -> String? { values[name].flatMap { $0.isEmpty ? nil : $0 } }
 
     static func text(_ fields: KeyValuePairs<String, String>) -> String { fields.map { "\($0)=\($1.percentEncoded)" }.joined(separator: "&") }

@@ -5,34 +5,34 @@ internal import HTTPServer
 internal import State
 internal import Synchronization
 
-/// The steps that a browser takes.
+/// The sign-in steps that a browser requests.
 extension FlowStep {
     private static let browserCookie = "__Host-conclave-sign-in"
     private static let visitorCookie = "__Host-conclave-visitor"
-    /// How long the person has at the provider.
+    /// How long the user has to sign in at the provider.
     private static let stateSeconds: Int64 = 900
     private static let visitorSeconds: Int64 = 30 * 86_400
 
     /// `GET /v1/authorize`: sends the browser to the provider.
     mutating func authorize() async throws -> HTTPResponse {
         let (query, settings) = (try FormFields(request.query), try await currentSettings())
-        let asked: Authorization
+        let clientRequest: OAuthAuthorizationRequest
         if let sealed = query["request"] {
-            guard let opened = try await open(Authorization.self, sealed, settings) else { throw FlowRefusal.invalid("The link has expired.") }
-            asked = opened
+            guard let opened = try await open(OAuthAuthorizationRequest.self, sealed, settings) else { throw FlowRefusal.invalid("The link has expired.") }
+            clientRequest = opened
         } else {
-            asked = try Authorization(query, publicUrl: settings.publicUrl, confirmationURLs: request.urls(of: FlowPath.confirmation, settings))
+            clientRequest = try OAuthAuthorizationRequest(query, publicUrl: settings.publicUrl, confirmationURLs: request.urls(of: FlowPath.confirmation, settings))
             // The provider sends the browser back to the public URL, so the cookie must be set there.
-            if request.base != settings.publicUrl { return FlowPage.redirect(to: try restartURL(asked, settings)) }
+            if request.baseURL != settings.publicUrl { return FlowPage.redirect(to: try restartURL(clientRequest, settings)) }
         }
-        authorization = asked
+        authorization = clientRequest
         // Sign-ins in several tabs share the cookie.
-        let known = request.cookie(Self.browserCookie).flatMap { Base64URL.decode($0.utf8.span.bytes) }
-        let cookie = Base64URL.encode(known.flatMap { $0.count == 32 ? $0 : nil } ?? SecureRandom.bytes(32))
-        let state = StateTicket(asked, browser: cookie.sha256)
+        let existingCookie = request.cookie(Self.browserCookie).flatMap { Base64URL.decode($0.utf8.span.bytes) }
+        let cookie = Base64URL.encode(existingCookie.flatMap { $0.count == 32 ? $0 : nil } ?? SecureRandom.bytes(32))
+        let state = StateTicket(clientRequest, browser: cookie.sha256)
         let sealed = try seal(state, settings, seconds: Self.stateSeconds)
         var response = FlowPage.redirect(to: try await RelyingParty(settings: settings, services: services).location(for: state, sealed: sealed))
-        response.headers.append(Self.set(Self.browserCookie, cookie, seconds: Self.stateSeconds + Person.validMilliseconds / 1_000))
+        response.headers.append(Self.setCookieHeader(Self.browserCookie, cookie, seconds: Self.stateSeconds + Person.validMilliseconds / 1_000))
         return response
     }
 
@@ -49,35 +49,35 @@ extension FlowStep {
             throw FlowRefusal(.providerRefused, "The provider did not sign you in (\(error)). Try again, or ask its administrator for access.")
         }
 
-        let visitor = request.cookie(Self.visitorCookie).flatMap { desk.seal.open(VisitorTicket.self, $0, under: settings, at: services.now()) }
-        guard let receipt = site.pay(as: visitor.map { .person($0.person) } ?? .network(request.network)) else { throw FlowRefusal.tooManyAttempts }
+        let visitor = request.cookie(Self.visitorCookie).flatMap { signInService.seal.open(ReturningUserTicket.self, $0, under: settings, at: services.now()) }
+        guard let charge = site.chargeRedemption(as: visitor.map { .person($0.person) } ?? .network(request.network)) else { throw FlowRefusal.tooManyAttempts }
         let person = try await RelyingParty(settings: settings, services: services).person(for: code, state)
-        site.failures.withLock { $0.noteSuccess() }
-        let (roles, hasMore) = try await desk.roles(for: person, from: request.origin)
+        site.failures.withLock { $0.recordSuccess() }
+        let (roles, hasMore) = try await signInService.roles(for: person, from: request.origin)
         guard !roles.isEmpty else { throw Self.noRole(person) }
-        site.payBack(receipt)
+        site.refundRedemption(charge)
 
-        let ticket = try seal(ChoiceTicket(state, person), settings, seconds: Person.validMilliseconds / 1_000)
+        let ticket = try seal(RoleChoiceTicket(state, person), settings, seconds: Person.validMilliseconds / 1_000)
         let choice = RoleChoice(person: person.name, roles: roles, hasMore: hasMore, address: request.origin.address, region: services.scope.region)
         var response = FlowPage.roles(choice, for: state.authorization, ticket: ticket).response()
-        let cookie = try seal(VisitorTicket(person), settings, seconds: Self.visitorSeconds)
-        response.headers.append(Self.set(Self.visitorCookie, cookie, seconds: Self.visitorSeconds))
+        let cookie = try seal(ReturningUserTicket(person), settings, seconds: Self.visitorSeconds)
+        response.headers.append(Self.setCookieHeader(Self.visitorCookie, cookie, seconds: Self.visitorSeconds))
         return response
     }
 
-    /// The form of the page of roles: gives the client its code.
-    mutating func choose() async throws -> HTTPResponse {
+    /// Handles the role selection form and issues the authorization code to the client.
+    mutating func chooseRole() async throws -> HTTPResponse {
         let (form, settings) = (try FormFields(request.body), try await currentSettings())
-        guard let choice = try await open(ChoiceTicket.self, form["ticket"], settings) else { throw Self.expired }
+        guard let choice = try await open(RoleChoiceTicket.self, form["ticket"], settings) else { throw Self.expired }
         try checkBrowser(is: choice.browser)
-        let asked = choice.authorization
-        authorization = asked
-        guard form["cancel"] == nil else { return asked.cancelLocation.map { FlowPage.redirect(to: $0) } ?? FlowPage.cancelled.response() }
+        let clientRequest = choice.authorization
+        authorization = clientRequest
+        guard form["cancel"] == nil else { return clientRequest.cancelLocation.map { FlowPage.redirect(to: $0) } ?? FlowPage.cancelled.response() }
         guard let role = form["other"] ?? form["role"] else { throw FlowRefusal.invalid("No role was chosen.") }
-        let offer = try await desk.offer(role, to: choice.person, client: asked.client.name, from: request.origin)
-        let code = try desk.seal.seal(CodeTicket(session: offer.id, asked), under: settings, until: offer.endsAt)
-        if let location = asked.location(with: "code", code) { return FlowPage.redirect(to: location, isFromStranger: false) }
-        return FlowPage.code(FormFields.text(["state": asked.state, "code": code]).base64, role: offer.role.name).response()
+        let offer = try await signInService.offer(role, to: choice.person, client: clientRequest.client.name, from: request.origin)
+        let code = try signInService.seal.seal(CodeTicket(session: offer.id, clientRequest), under: settings, until: offer.endsAt)
+        if let location = clientRequest.location(with: "code", code) { return FlowPage.redirect(to: location, isFromStranger: false) }
+        return FlowPage.code(FormFields.text(["state": clientRequest.state, "code": code]).base64, role: offer.role.name).response()
     }
 
     func page(for refusal: FlowRefusal) -> HTTPResponse {
@@ -85,9 +85,9 @@ extension FlowStep {
         return FlowPage.refusal(refusal.message, for: authorization, restart: restart).response(status: refusal.status)
     }
 
-    /// Begins the client's request anew, at the public URL.
-    private func restartURL(_ asked: Authorization, _ settings: SignInSettings) throws -> String {
-        "\(settings.publicUrl)\(FlowPath.authorize)?request=\(try seal(asked, settings, seconds: Self.stateSeconds))"
+    /// Returns a URL that restarts the client's request at the public URL.
+    private func restartURL(_ authorization: OAuthAuthorizationRequest, _ settings: SignInSettings) throws -> String {
+        "\(settings.publicUrl)\(FlowPath.authorize)?request=\(try seal(authorization, settings, seconds: Self.stateSeconds))"
     }
 
     private func checkBrowser(is expected: Digest) throws(FlowRefusal) {
@@ -96,8 +96,8 @@ extension FlowStep {
         }
     }
 
-    /// `Lax`, because the provider's redirect comes from another site.
-    private static func set(_ name: String, _ value: String, seconds: Int64) -> HTTPHeader {
+    /// Builds a `Set-Cookie` header. `SameSite=Lax` is needed because the provider's redirect comes from another site.
+    private static func setCookieHeader(_ name: String, _ value: String, seconds: Int64) -> HTTPHeader {
         HTTPHeader("Set-Cookie", "\(name)=\(value); Max-Age=\(seconds); Path=/; Secure; HttpOnly; SameSite=Lax")
     }
 

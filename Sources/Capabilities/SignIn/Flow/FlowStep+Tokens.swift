@@ -8,9 +8,9 @@ internal import NIOCore
 internal import Policies
 internal import State
 
-/// The calls that a client makes. None of them reads a cookie.
+/// The API calls that a client makes. None of them reads a cookie.
 extension FlowStep {
-    /// `GET /v1/sign-in`: whether the console offers to sign in. It needs no majority.
+    /// `GET /v1/sign-in`: tells the console whether to offer sign-in. Works without a quorum.
     func describe() throws -> HTTPResponse {
         let settings = try services.state.store.signInSettings()
         return Self.response(isFromStranger: true) { json in
@@ -23,31 +23,31 @@ extension FlowStep {
 
     /// `POST /v1/token`: AWS's CreateOAuth2Token.
     mutating func token() async throws -> HTTPResponse {
-        let (members, settings) = (try members(), try await currentSettings())
+        let (members, settings) = (try jsonBody(), try await currentSettings())
         let client = try FlowClient.named(members["clientId"]?.text)
         switch members["grantType"]?.text {
         case "authorization_code":
             let id = try await session(ofCodeIn: members, client, settings)
-            let grant = try await desk.begin(id, binding: try thumbprint(for: FlowPath.token, settings), from: request.origin)
+            let grant = try await signInService.begin(id, binding: try thumbprint(for: FlowPath.token, settings), from: request.origin)
             return try response(grant, client, settings, idToken: idToken(grant, client, settings))
         case "refresh_token":
             guard let id = try await session(ofRefreshTokenIn: members, client, settings, for: "RenewSignIn") else { throw SignInFailure.ended }
-            let grant = try await desk.renew(id, binding: try thumbprint(for: FlowPath.token, settings), from: request.origin)
+            let grant = try await signInService.renew(id, binding: try thumbprint(for: FlowPath.token, settings), from: request.origin)
             return try response(grant, client, settings, idToken: nil)
         default: throw FlowRefusal.invalid("grantType must be authorization_code or refresh_token.")
         }
     }
 
-    /// `POST /v1/revoke`: signs out. As in RFC 7009, a token that is of no use any more counts as revoked.
+    /// `POST /v1/revoke`: signs out. As in RFC 7009, a token that is already invalid counts as revoked.
     mutating func revoke() async throws -> HTTPResponse {
-        let (members, settings) = (try members(), try await currentSettings())
+        let (members, settings) = (try jsonBody(), try await currentSettings())
         let id = try await session(ofRefreshTokenIn: members, try FlowClient.named(members["clientId"]?.text), settings, for: "SignOut")
-        if let id { try await desk.end(id, binding: try thumbprint(for: FlowPath.revoke, settings), from: request.origin) }
+        if let id { try await signInService.end(id, binding: try thumbprint(for: FlowPath.revoke, settings), from: request.origin) }
         return Self.response(isFromStranger: id == nil) { _ in }
     }
 
     static func error(for refusal: FlowRefusal) -> HTTPResponse {
-        let (status, type, error) = refusal.wireForm
+        let (status, type, error) = refusal.awsError
         var response = response(isFromStranger: status < 500) { json in
             json.member("error", error)
             json.member("message", refusal.message)
@@ -57,9 +57,9 @@ extension FlowStep {
         return response
     }
 
-    // MARK: Reading
+    // MARK: Request parsing
 
-    private func members() throws(FlowRefusal) -> JSONValue {
+    private func jsonBody() throws(FlowRefusal) -> JSONValue {
         let body = request.body
         guard let members = try? JSONReader.read(body.utf8.span.bytes), members.kind == .object else {
             throw .invalid("The body must be a JSON object of at most \(FlowRequest.bodyByteCountMax) bytes.")
@@ -71,7 +71,7 @@ extension FlowStep {
         guard let text = members["code"]?.text, let redirect = members["redirectUri"]?.text, let verifier = members["codeVerifier"]?.text,
             (43...128).contains(verifier.utf8.count)
         else { throw FlowRefusal.invalid("The request must have code, redirectUri, and a codeVerifier of 43 to 128 characters.") }
-        guard let code = try await open(CodeTicket.self, text, settings) else { throw SignInFailure.used }
+        guard let code = try await open(CodeTicket.self, text, settings) else { throw SignInFailure.usedOrExpired }
         session = (code.session, "SignIn")
         guard code.client == client, code.redirect == redirect.sha256 else {
             throw FlowRefusal.invalid("The code is for another client or redirect.")
@@ -93,14 +93,14 @@ extension FlowStep {
     }
 
     private func thumbprint(for path: String, _ settings: SignInSettings) throws(FlowRefusal) -> String {
-        try KeyProof(request.proof, urls: request.urls(of: path, settings), now: services.now().millisecondsSince1970 / 1_000).thumbprint
+        try DPoPProof(request.dpopProof, urls: request.urls(of: path, settings), now: services.now().millisecondsSince1970 / 1_000).thumbprint
     }
 
-    // MARK: Answering
+    // MARK: Responses
 
-    private func response(_ grant: SignInDesk.Grant, _ client: FlowClient, _ settings: SignInSettings, idToken: String?) throws -> HTTPResponse {
+    private func response(_ grant: SignInService.Grant, _ client: FlowClient, _ settings: SignInSettings, idToken: String?) throws -> HTTPResponse {
         let (session, credentials) = (grant.session, grant.credentials)
-        let refreshToken = try desk.seal.seal(RefreshTicket(session: session.id, client: client), under: settings, until: session.endsAt)
+        let refreshToken = try signInService.seal.seal(RefreshTicket(session: session.id, client: client), under: settings, until: session.endsAt)
         return Self.response(isFromStranger: false) { json in
             json.object("accessToken") { json in
                 json.member("accessKeyId", credentials.accessKeyID)
@@ -115,10 +115,12 @@ extension FlowStep {
         }
     }
 
-    /// Tells the client whose session it has. It proves nothing to anybody, so it is not signed.
+    /// Builds the ID token that tells the client whose session it holds. The token is informational, so it is not
+    /// signed.
     ///
-    /// The AWS CLI names its cache file by `sub`. That has the region, so that sessions in two regions do not replace each other.
-    private func idToken(_ grant: SignInDesk.Grant, _ client: FlowClient, _ settings: SignInSettings) -> String {
+    /// The AWS CLI names its cache file after `sub`, which includes the region so that sessions in two regions do not
+    /// overwrite each other.
+    private func idToken(_ grant: SignInService.Grant, _ client: FlowClient, _ settings: SignInSettings) -> String {
         let (role, name, scope) = (grant.session.role, grant.session.person.name, services.scope)
         let claims = JSONWriter.text { json in
             json.member("iss", settings.publicUrl)
@@ -137,6 +139,6 @@ extension FlowStep {
         var json = JSONWriter(capacity: 4_096)
         json.object(members)
         return HTTPResponse(
-            status: 200, contentType: "application/json", headers: FlowPage.commonHeaders, body: json.finish(), isFromStranger: isFromStranger)
+            status: 200, contentType: "application/json", headers: FlowPage.commonHeaders, body: json.finish(), isUnauthenticated: isFromStranger)
     }
 }

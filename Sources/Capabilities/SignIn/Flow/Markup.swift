@@ -1,4 +1,5 @@
-/// HTML. Only the literal parts of its source are markup: interpolated text is escaped, for elements and for quoted attributes.
+/// An HTML fragment. Only string literals count as markup: interpolated text is escaped, for use in elements and in
+/// quoted attributes.
 struct Markup: ExpressibleByStringInterpolation, Sendable {
     struct StringInterpolation: StringInterpolationProtocol {
         fileprivate var html = ""

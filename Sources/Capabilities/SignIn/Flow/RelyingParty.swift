@@ -7,7 +7,8 @@ internal import JSON
 internal import Providers
 internal import State
 
-/// The cluster as a client of the provider: the code flow with PKCE (OpenID Connect Core, section 3.1).
+/// The cluster in its role as the provider's client: the authorization code flow with PKCE (OpenID Connect Core,
+/// section 3.1).
 struct RelyingParty: Sendable {
     let settings: SignInSettings
     let services: Services
@@ -15,15 +16,15 @@ struct RelyingParty: Sendable {
 
     enum Secret {
         case stored
-        /// For settings that are not stored yet; nil for a public client.
+        /// The secret for settings that are not stored yet; nil for a public client.
         case given(String?)
     }
 
     var providers: IdentityProviders { services.state.component(IdentityProviders.self) }
 
-    /// The provider's page for signing in.
+    /// Returns the URL of the provider's sign-in page.
     ///
-    /// - Parameter sealed: The ticket, as the provider is to hand it back.
+    /// - Parameter sealed: The sealed `state` ticket, which the provider passes back unchanged.
     func location(for state: StateTicket, sealed: String) async throws -> String {
         let endpoint = try Self.required(try await providers.discovery(of: settings.issuer).authorizationEndpoint, "authorization_endpoint")
         let query = FormFields.text([
@@ -34,29 +35,31 @@ struct RelyingParty: Sendable {
         return endpoint + (endpoint.contains("?") ? "&" : "?") + query
     }
 
-    /// Redeems the provider's code. Its tokens are not kept.
+    /// Redeems the provider's code and returns the verified person. The provider's tokens are not kept.
     func person(for code: String, _ state: StateTicket) async throws -> Person {
         let discovery = try await providers.discovery(of: settings.issuer)
         let answer = try await redeem(code, verifier: state.verifier, at: discovery)
         guard answer.status == 200, let tokens = answer.json, let idToken = tokens["id_token"]?.text else { throw Self.refusal(answer) }
         let identity = try await identity(in: idToken)
-        guard identity.claims["nonce"] == .one(state.nonce) else { throw FlowRefusal.idToken("belongs to another sign-in: its nonce is wrong") }
-        // Where there is an `azp`, the check of the token has looked at nothing else.
+        guard identity.claims["nonce"] == .one(state.nonce) else { throw FlowRefusal.invalidIDToken("belongs to another sign-in: its nonce is wrong") }
+        // If the token has an `azp`, token verification has checked only that claim. `oaud` holds the token's own
+        // `aud`.
         guard identity.claims["oaud"]?.texts.contains(settings.clientId) == true else { throw Self.refusal(.unknownAudience) }
         let userinfo = settings.asksUserinfo ? try await userinfo(by: tokens["access_token"]?.text, at: discovery) : nil
-        return try Person(identity, userinfo: userinfo, settings: settings, at: services.now(), isUsed: isAskedByTrustPolicy)
+        return try Person(identity, userinfo: userinfo, settings: settings, at: services.now(), isUsed: isUsedByTrustPolicy)
     }
 
-    private func isAskedByTrustPolicy(_ claim: String) -> Bool {
+    private func isUsedByTrustPolicy(_ claim: String) -> Bool {
         let directory = services.state.component(SignInDirectory.self)
         let accounts = (try? services.identities.accountIDs().compactMap(services.identities.account)) ?? []
         return accounts.contains { account in
-            directory.roleNames(of: account).compactMap(account.identities.trust).contains { $0.0.trustPolicy.lowercased().contains(":\(claim)\"") }
+            directory.roleNames(of: account).compactMap(account.identities.roleAndTrustPolicy).contains { $0.0.trustPolicy.lowercased().contains(":\(claim)\"") }
         }
     }
 
-    /// Tries each ``ClientAuthentication`` until the provider accepts the client. A provider that refuses the client does not use up the code.
-    func redeem(_ code: String, verifier: String, at discovery: Discovery) async throws -> ProviderAnswer {
+    /// Tries each ``ClientAuthentication`` until the provider accepts the client. Failed client authentication does not
+    /// consume the code.
+    func redeem(_ code: String, verifier: String, at discovery: DiscoveryDocument) async throws -> ProviderAnswer {
         let (endpoint, secret) = (try Self.required(discovery.tokenEndpoint, "token_endpoint"), try clientSecret())
         let site = services.state.component(SignInSite.self)
         func send(_ method: ClientAuthentication) async throws -> ProviderAnswer {
@@ -67,7 +70,7 @@ struct RelyingParty: Sendable {
             ]
             return try await providers.call(endpoint, of: settings.issuer, authorization: authorization, form: form + fields)
         }
-        let (first, others) = ClientAuthentication.order(id: settings.clientId, secret: secret, discovery, known: site.authentication(for: settings))
+        let (first, others) = ClientAuthentication.order(id: settings.clientId, secret: secret, discovery, lastAccepted: site.authentication(for: settings))
         let answer = try await send(first)
         guard Self.refusesClient(answer) else { return answer }
         for method in others {
@@ -94,44 +97,45 @@ struct RelyingParty: Sendable {
         }
         do {
             let token = try WebIdentityToken(text, now: services.now().millisecondsSince1970 / 1_000)
-            guard token.issuer == settings.issuer else { throw FlowRefusal.idToken("is from another issuer") }
+            guard token.issuer == settings.issuer else { throw FlowRefusal.invalidIDToken("is from another issuer") }
             return try await providers.verify(token, of: settings.issuer, audiences: [settings.clientId]).get()
         } catch let failure as WebIdentityFailure {
             throw Self.refusal(failure)
         }
     }
 
-    private func userinfo(by accessToken: String?, at discovery: Discovery) async throws -> JSONValue {
-        guard let accessToken else { throw FlowRefusal.garbage("the token endpoint has sent no access_token, which --userinfo needs") }
+    private func userinfo(by accessToken: String?, at discovery: DiscoveryDocument) async throws -> JSONValue {
+        guard let accessToken else { throw FlowRefusal.invalidProviderResponse("the token endpoint has sent no access_token, which --userinfo needs") }
         let endpoint = try Self.required(discovery.userinfoEndpoint, "userinfo_endpoint")
         let answer = try await providers.call(endpoint, of: settings.issuer, authorization: "Bearer \(accessToken)")
         guard answer.status == 200, let claims = answer.json else {
-            throw FlowRefusal.garbage("the userinfo endpoint answers with status \(answer.status), and no claims in JSON")
+            throw FlowRefusal.invalidProviderResponse("the userinfo endpoint answers with status \(answer.status), and no claims in JSON")
         }
         return claims
     }
 
     // MARK: Refusals
 
-    /// The name of an error as OAuth spells them. Other text of the provider's may quote a code or a secret, and is shown nowhere.
+    /// Returns `text` only if it looks like an OAuth error code. Other text from the provider may quote a code or a
+    /// secret, and is never shown.
     static func errorName(_ text: String?) -> String? {
         text.flatMap { (1...40).contains($0.utf8.count) && $0.utf8.allSatisfy("abcdefghijklmnopqrstuvwxyz_".utf8.contains) ? $0 : nil }
     }
 
-    /// For an answer of the token endpoint without an ID token.
+    /// Returns the refusal for a token endpoint response that has no ID token.
     static func refusal(_ answer: ProviderAnswer) -> FlowRefusal {
         let error = errorName(answer.json?["error"]?.text)
         var cause = "the token endpoint answers with status \(answer.status) and \(error ?? "no id_token")"
-        // Entra ID's numbers, such as 53003 for Conditional Access.
+        // Entra ID's numeric error codes, such as 53003 for Conditional Access.
         if case .array(let codes)? = answer.json?["error_codes"] {
             cause += ", error_codes " + codes.prefix(5).compactMap { $0.integer(in: 0...Int.max).map(String.init) }.joined(separator: " ")
         }
         if error == "invalid_grant" {
             let advice = "If that does not help, a rule of the provider may refuse you: ask an operator to read the node's log."
-            return FlowRefusal(.expiredCode, "\(SignInFailure.used.message) \(advice)", cause: cause)
+            return FlowRefusal(.expiredCode, "\(SignInFailure.usedOrExpired.message) \(advice)", cause: cause)
         }
         if refusesClient(answer) { return .provider("The provider does not accept Conclave's client id or secret.", cause: cause) }
-        var refusal = FlowRefusal.garbage(cause)
+        var refusal = FlowRefusal.invalidProviderResponse(cause)
         refusal.mayBeCallersFault = answer.status == 400
         return refusal
     }
@@ -142,22 +146,22 @@ struct RelyingParty: Sendable {
 
     private static func refusal(_ failure: WebIdentityFailure) -> FlowRefusal {
         switch failure {
-        case .notToken: .idToken("is not a JWT, or lists too many groups")
-        case .unsigned: .idToken("is not signed")
-        case .missingClaim(let name): .idToken("lacks the claim \(name)")
-        case .insecureIssuer: .idToken("is from another issuer")
-        case .expired, .notYetValid, .issuedInFuture: .idToken("is not valid now, so a clock may be wrong")
-        case .emptyAudience, .ambiguousAudience, .unknownAudience: .idToken("is for another client")
-        case .unknownKey: .idToken("is signed with a key that the provider does not publish")
-        case .invalid: .idToken("has a wrong signature, or an algorithm other than RS256 to RS512 and ES256 to ES512")
-        case .malformedTime: .idToken("has a malformed claim: iat, exp or nbf is not a number")
-        case .ambiguousClaims: .idToken("has a malformed claim: two names differ only in letter case")
-        case .malformedTags, .malformedSourceIdentity, .roleNotListed: .idToken("has a malformed claim under https://aws.amazon.com/")
+        case .malformedToken: .invalidIDToken("is not a JWT, or lists too many groups")
+        case .unsigned: .invalidIDToken("is not signed")
+        case .missingClaim(let name): .invalidIDToken("lacks the claim \(name)")
+        case .insecureIssuer: .invalidIDToken("is from another issuer")
+        case .expired, .notYetValid, .issuedInFuture: .invalidIDToken("is not valid now, so a clock may be wrong")
+        case .emptyAudience, .ambiguousAudience, .unknownAudience: .invalidIDToken("is for another client")
+        case .unknownKey: .invalidIDToken("is signed with a key that the provider does not publish")
+        case .invalid: .invalidIDToken("has a wrong signature, or an algorithm other than RS256 to RS512 and ES256 to ES512")
+        case .malformedTime: .invalidIDToken("has a malformed claim: iat, exp or nbf is not a number")
+        case .ambiguousClaims: .invalidIDToken("has a malformed claim: two names differ only in letter case")
+        case .malformedTags, .malformedSourceIdentity, .roleNotListed: .invalidIDToken("has a malformed claim under https://aws.amazon.com/")
         }
     }
 
     static func required(_ endpoint: String?, _ name: String) throws(FlowRefusal) -> String {
-        guard let endpoint else { throw .garbage("the discovery document has no https URL as \(name)") }
+        guard let endpoint else { throw .invalidProviderResponse("the discovery document has no https URL as \(name)") }
         return endpoint
     }
 }

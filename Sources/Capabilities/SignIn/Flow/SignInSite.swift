@@ -6,11 +6,12 @@ internal import NIOCore
 internal import Synchronization
 internal import Telemetry
 
-/// The pages and calls under `/v1` by which people sign in, as `aws login` expects them. See ``FlowStep``. Safe from any thread.
+/// Serves the sign-in pages and API calls under `/v1`, as `aws login` expects them. See ``FlowStep``. Thread-safe.
 final class SignInSite: Site {
     private enum Route {
         case describe, authorize, callback, choose, token, revoke
-        /// The page of the code is only ever the answer to a form, so that no link can show a code of somebody else's.
+        /// A GET of the confirmation page. The code is only shown in response to the form, so that no link can show
+        /// someone else's code.
         case noCode
 
         init?(_ method: String, _ path: String) {
@@ -30,15 +31,15 @@ final class SignInSite: Site {
     }
 
     private let logger: Logger
-    private let budget = Mutex(RedemptionBudget())
-    private let logLines = Mutex(RateLimiter())
-    let failures = Mutex(SignInFailures())
-    private let accepted = Mutex<(settings: SignInSettings, method: ClientAuthentication)?>(nil)
+    private let redemptionLimiter = Mutex(CodeRedemptionLimiter())
+    private let logLimiter = Mutex(RateLimiter())
+    let failures = Mutex(SignInFailureTracker())
+    private let acceptedAuthentication = Mutex<(settings: SignInSettings, method: ClientAuthentication)?>(nil)
     private let refusalCounts = Mutex<[FlowRefusal.Reason: Int]>([:])
 
     init(logger: Logger) { self.logger = logger }
 
-    func everySecond() { budget.withLock { $0.forgetOldDebts(at: .now) } }
+    func everySecond() { redemptionLimiter.withLock { $0.removeExpiredUsage(at: .now) } }
 
     func answer(_ request: borrowing HTTPRequest, in context: SiteContext, on eventLoop: any EventLoop) -> Answer? {
         guard let route = Route(request.method, request.path) else { return nil }
@@ -46,15 +47,15 @@ final class SignInSite: Site {
         return .later(eventLoop.makeFutureWithTask { await self.response(to: request, route, context.services) })
     }
 
-    func pay(as payer: RedemptionBudget.Payer) -> RedemptionBudget.Receipt? { budget.withLock { $0.take(for: payer, at: .now) } }
-    func payBack(_ receipt: RedemptionBudget.Receipt) { budget.withLock { $0.payBack(receipt) } }
+    func chargeRedemption(as requester: CodeRedemptionLimiter.Requester) -> CodeRedemptionLimiter.Charge? { redemptionLimiter.withLock { $0.take(for: requester, at: .now) } }
+    func refundRedemption(_ charge: CodeRedemptionLimiter.Charge) { redemptionLimiter.withLock { $0.refund(charge) } }
 
-    /// How the provider last accepted this client.
+    /// Returns the authentication method that the provider last accepted for this client.
     func authentication(for settings: SignInSettings) -> ClientAuthentication? {
-        accepted.withLock { $0?.settings.isSameClient(as: settings) == true ? $0?.method : nil }
+        acceptedAuthentication.withLock { $0?.settings.isSameClient(as: settings) == true ? $0?.method : nil }
     }
 
-    func remember(_ method: ClientAuthentication, for settings: SignInSettings) { accepted.withLock { $0 = (settings, method) } }
+    func remember(_ method: ClientAuthentication, for settings: SignInSettings) { acceptedAuthentication.withLock { $0 = (settings, method) } }
 
     func addMetrics(to page: inout MetricsPage) {
         let counts = refusalCounts.withLock { $0 }
@@ -70,7 +71,7 @@ final class SignInSite: Site {
             case .describe: return try step.describe()
             case .authorize: return try await step.authorize()
             case .callback: return try await step.callback()
-            case .choose: return try await step.choose()
+            case .choose: return try await step.chooseRole()
             case .noCode: throw FlowRefusal(.invalidRequest, "This page shows a code only once. Run 'aws login --remote' again.")
             case .token: return try await step.token()
             case .revoke: return try await step.revoke()
@@ -82,22 +83,23 @@ final class SignInSite: Site {
         }
     }
 
-    /// A refusal about a session gets a record with the person's name. The others are counted, like all requests of strangers.
+    /// Counts, logs and audits a refusal. A refusal that concerns a session gets an audit record with the person's
+    /// name; others are only counted, like all unauthenticated requests.
     private func record(_ refusal: FlowRefusal, of step: FlowStep) {
         let (reason, origin) = (refusal.reason.rawValue, step.request.origin)
         refusalCounts.withLock { $0[refusal.reason, default: 0] += 1 }
         if refusal.cause != nil, let settings = try? step.services.state.store.storedSignInSettings() {
-            failures.withLock { $0.note(refusal, under: settings, at: .now) }
+            failures.withLock { $0.recordFailure(refusal, under: settings, at: .now) }
         }
-        if let cause = refusal.cause, let suppressed = logLines.withLock({ $0.admit(reason) }) {
+        if let cause = refusal.cause, let suppressed = logLimiter.withLock({ $0.admit(reason) }) {
             var metadata: Logger.Metadata = ["reason": "\(reason)", "cause": "\(cause)", "from": "\(origin.address ?? "")"]
             if suppressed > 0 { metadata["suppressed"] = "\(suppressed)" }
             logger.warning("a sign-in has failed", metadata: metadata)
         }
-        // The desk has put that on record.
+        // ``SignInService`` has already audited this refusal.
         guard refusal.reason != .notAdmitted else { return }
-        if let (id, action) = step.session, step.desk.noteRefusal(action, ofSession: id, refusal.message, from: origin) { return }
-        guard let recorder = step.services.recorder, recorder.trail.recording.coversCalls else { return }
-        recorder.countStranger("signin:\(reason)", from: origin.address)
+        if let (id, action) = step.session, step.signInService.auditRefusal(action, ofSession: id, refusal.message, from: origin) { return }
+        guard let recorder = step.services.recorder, recorder.trail.recording.isRecordingCalls else { return }
+        recorder.countUnauthenticated("signin:\(reason)", from: origin.address)
     }
 }

@@ -3,9 +3,9 @@ internal import Crypto
 internal import Encodings
 internal import State
 
-/// What one step of a sign-in hands to the next, sealed, by way of the browser or the client.
-protocol Ticket {
-    /// See ``SignInSeal``.
+/// Sealed state that one sign-in step passes to the next through the browser or the client.
+protocol SignInTicket {
+    /// The label that keeps tickets of different kinds apart; see ``SignInSeal``.
     static var purpose: String { get }
 
     init(from reader: inout ByteReader) throws(DecodingFailure)
@@ -13,42 +13,43 @@ protocol Ticket {
 }
 
 extension SignInSeal {
-    /// A ticket opens only under the issuer and client that it was sealed under, so no provider gets a code that another has issued.
-    func seal<Kind: Ticket>(_ ticket: Kind, under settings: SignInSettings, until expiry: Timestamp) throws(SignInFailure) -> String {
+    /// Seals a ticket. It opens only under the same issuer and client ID, so that a provider never receives a code that
+    /// another provider issued.
+    func seal<Kind: SignInTicket>(_ ticket: Kind, under settings: SignInSettings, until expiry: Timestamp) throws(SignInFailure) -> String {
         var bytes: [UInt8] = []
         ticket.write(to: &bytes)
         return try seal(bytes, for: Self.purpose(Kind.self, settings), until: expiry)
     }
 
-    func open<Kind: Ticket>(_ kind: Kind.Type, _ text: String, under settings: SignInSettings, at now: Timestamp) -> Kind? {
+    func open<Kind: SignInTicket>(_ kind: Kind.Type, _ text: String, under settings: SignInSettings, at now: Timestamp) -> Kind? {
         guard let bytes = open(text, for: Self.purpose(kind, settings), at: now) else { return nil }
         return try? ByteReader.decode(bytes.span.bytes, Kind.init(from:))
     }
 
-    private static func purpose(_ kind: (some Ticket).Type, _ settings: SignInSettings) -> String {
+    private static func purpose(_ kind: (some SignInTicket).Type, _ settings: SignInSettings) -> String {
         "\(kind.purpose) \(settings.issuer) \(settings.clientId)"
     }
 }
 
-extension Authorization: Ticket {
+extension OAuthAuthorizationRequest: SignInTicket {
     static let purpose = "authorization"
 }
 
-/// The `state` that the provider gets, and hands back.
-struct StateTicket: Ticket {
+/// The OAuth `state` parameter, which the provider receives and passes back.
+struct StateTicket: SignInTicket {
     static let purpose = "state"
 
-    let authorization: Authorization
-    /// Digest of the cookie of the browser that began.
+    let authorization: OAuthAuthorizationRequest
+    /// The digest of the cookie of the browser that started the sign-in.
     let browser: Digest
     private let seed: [UInt8]
 
-    init(_ authorization: Authorization, browser: Digest) {
+    init(_ authorization: OAuthAuthorizationRequest, browser: Digest) {
         (self.authorization, self.browser, seed) = (authorization, browser, SecureRandom.bytes(Digest.byteCount))
     }
 
     init(from reader: inout ByteReader) throws(DecodingFailure) {
-        (authorization, browser, seed) = (try Authorization(from: &reader), try reader.sha256(), try reader.bytes(Digest.byteCount))
+        (authorization, browser, seed) = (try OAuthAuthorizationRequest(from: &reader), try reader.sha256(), try reader.bytes(Digest.byteCount))
     }
 
     func write(to bytes: inout [UInt8]) {
@@ -56,25 +57,25 @@ struct StateTicket: Ticket {
         bytes.write(raw: browser.bytes + seed)
     }
 
-    /// The cluster's own, towards the provider.
+    /// The cluster's own PKCE verifier for its exchange with the provider.
     var verifier: String { derived("verifier") }
     var nonce: String { derived("nonce") }
 
     private func derived(_ name: String) -> String { Base64URL.encode("\(name) \(Base64URL.encode(seed))".sha256.bytes) }
 }
 
-/// In the form of the page of roles.
-struct ChoiceTicket: Ticket {
+/// The hidden field of the role selection form.
+struct RoleChoiceTicket: SignInTicket {
     static let purpose = "choice"
 
-    let authorization: Authorization
+    let authorization: OAuthAuthorizationRequest
     let browser: Digest
     let person: Person
 
     init(_ state: StateTicket, _ person: Person) { (authorization, browser, self.person) = (state.authorization, state.browser, person) }
 
     init(from reader: inout ByteReader) throws(DecodingFailure) {
-        (authorization, browser, person) = (try Authorization(from: &reader), try reader.sha256(), try Person(from: &reader))
+        (authorization, browser, person) = (try OAuthAuthorizationRequest(from: &reader), try reader.sha256(), try Person(from: &reader))
     }
 
     func write(to bytes: inout [UInt8]) {
@@ -84,8 +85,8 @@ struct ChoiceTicket: Ticket {
     }
 }
 
-/// The code that a client redeems. AWS's clients take 512 characters at most.
-struct CodeTicket: Ticket {
+/// The authorization code that a client redeems. AWS's clients accept at most 512 characters.
+struct CodeTicket: SignInTicket {
     static let purpose = "code"
 
     let session: [UInt8]
@@ -93,13 +94,13 @@ struct CodeTicket: Ticket {
     let redirect: Digest
     let challenge: Digest
 
-    init(session: [UInt8], _ authorization: Authorization) {
-        (self.session, client, redirect) = (session, authorization.client, authorization.redirect.sha256)
+    init(session: [UInt8], _ authorization: OAuthAuthorizationRequest) {
+        (self.session, client, redirect) = (session, authorization.client, authorization.redirectURI.sha256)
         challenge = Digest(bytes32: authorization.challenge.span.bytes)
     }
 
     init(from reader: inout ByteReader) throws(DecodingFailure) {
-        (session, client, redirect, challenge) = (try reader.field(), try reader.choice(), try reader.sha256(), try reader.sha256())
+        (session, client, redirect, challenge) = (try reader.field(), try reader.enumCase(), try reader.sha256(), try reader.sha256())
     }
 
     func write(to bytes: inout [UInt8]) {
@@ -109,15 +110,15 @@ struct CodeTicket: Ticket {
     }
 }
 
-/// The refresh token. It is of no use without the key that the session is bound to.
-struct RefreshTicket: Ticket {
+/// The refresh token. It is useless without the key that the session is bound to.
+struct RefreshTicket: SignInTicket {
     static let purpose = "refresh"
 
     let session: [UInt8]
     let client: FlowClient
 
     init(session: [UInt8], client: FlowClient) { (self.session, self.client) = (session, client) }
-    init(from reader: inout ByteReader) throws(DecodingFailure) { (session, client) = (try reader.field(), try reader.choice()) }
+    init(from reader: inout ByteReader) throws(DecodingFailure) { (session, client) = (try reader.field(), try reader.enumCase()) }
 
     func write(to bytes: inout [UInt8]) {
         bytes.write(field: session)
@@ -125,11 +126,12 @@ struct RefreshTicket: Ticket {
     }
 }
 
-/// The cookie of a browser in which a role has admitted somebody before. All that it gives is a share of the ``RedemptionBudget``.
-struct VisitorTicket: Ticket {
+/// The cookie of a browser in which someone was admitted to a role before. It only grants a separate allowance in
+/// ``CodeRedemptionLimiter``.
+struct ReturningUserTicket: SignInTicket {
     static let purpose = "visitor"
 
-    /// ``Person/sessionPrefix``.
+    /// The user's ``Person/sessionPrefix``.
     let person: [UInt8]
 
     init(_ person: Person) { self.person = person.sessionPrefix }
@@ -141,7 +143,7 @@ struct VisitorTicket: Ticket {
 extension String {
     var sha256: Digest { SHA256.hash(utf8.span.bytes) }
 
-    /// In the standard alphabet, with padding.
+    /// The string in Base64, with the standard alphabet and padding.
     var base64: String {
         let (bytes, count) = (Array(utf8), Base64.encodedCount(utf8.count))
         return String(unsafeUninitializedCapacity: count) { text in

@@ -5,32 +5,32 @@ internal import JSON
 internal import State
 
 extension Service {
-    /// What the console does with the session of an access key, which GetConsoleSession has opened.
+    /// The operations with which the console renews and ends a session that GetConsoleSession opened for an access key.
     static let consoleSessions = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [RenewConsoleSession.self, EndConsoleSession.self],
-        writes: .behindBarrier, recorded: RecordedParameters(""), secretMembers: [], components: [])
+        writes: .afterBarrier, recorded: RecordedParameters(""), secretMembers: [], components: [])
 }
 
-/// New credentials for the calling session. They keep its access key id and its time of issue, so that ``EndConsoleSession`` and policies that
-/// revoke by `aws:TokenIssueTime` reach all of them.
+/// Issues new credentials for the calling session. They keep its access key ID and issue time, so that
+/// ``EndConsoleSession`` and policies that revoke by `aws:TokenIssueTime` apply to all of them.
 enum RenewConsoleSession: Operation {
     static let name = "RenewConsoleSession"
     static let cost = CostClass.light
-    static let decidesItself = true
-    private static let seconds: Int64 = 3_600
+    static let isSelfAuthorizing = true
+    private static let lifetimeSeconds: Int64 = 3_600
 
     struct Input: InputStructure {
         init(reading members: inout Members) {}
     }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
-    static func needsNoRight(_ record: AuditFields) -> Bool { true }
+    static func isUnprivileged(_ record: AuditFields) -> Bool { true }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
         try call.current().map { call throws(APIError) in
             var session = try call.consoleSession()
             let (now, id) = (call.services.now().millisecondsSince1970 / 1_000, call.principal.accessKeyID)
-            session.expiresAt = min(now + seconds, session.consoleLimit)
+            session.expiresAt = min(now + lifetimeSeconds, session.consoleExpiryMax)
             guard let credentials = try? call.services.sessionKeys.tokens().issue(session, in: call.principal.account, accessKeyID: id) else {
                 throw .internalFailure
             }
@@ -44,12 +44,14 @@ enum RenewConsoleSession: Operation {
     }
 }
 
-/// Revokes the calling session. Opening one stores nothing, so that it works without a majority: the state lists the revoked ones instead.
+/// Revokes the calling session. Opening a session stores nothing, so that it works without a quorum; the state lists
+/// revoked sessions instead.
 enum EndConsoleSession: Operation {
     static let name = "EndConsoleSession"
     static let cost = CostClass.light
-    static let decidesItself = true
-    /// Of one access key. The call needs no right, yet writes to the log and gives the account a new revision.
+    static let isSelfAuthorizing = true
+    /// The maximum number of revoked sessions per access key. The call needs no permission, yet it writes to the log
+    /// and increments the account's revision.
     private static let revokedCountMax = 100
 
     typealias Input = RenewConsoleSession.Input
@@ -59,11 +61,11 @@ enum EndConsoleSession: Operation {
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
         try call.current().flatMap { call throws(APIError) in
             let session = try call.consoleSession()
-            guard let count = try? call.services.state.store.revokedConsoleSessionCount(beside: call.principal) else { throw .internalFailure }
+            guard let count = try? call.services.state.store.revokedConsoleSessionCount(forAccessKeyOf: call.principal) else { throw .internalFailure }
             guard count < revokedCountMax else {
                 throw APIError(.limitExceeded, "This access key has signed out \(revokedCountMax) times within 12 hours. Deactivate it instead.")
             }
-            let limit = Timestamp(millisecondsSince1970: session.consoleLimit * 1_000)
+            let limit = Timestamp(millisecondsSince1970: session.consoleExpiryMax * 1_000)
             let command = SignInCommand.revokeConsoleSession(SignInKey.revocation(of: call.principal), until: limit)
             return try call.state.propose(Command(command)).map { outcome throws(APIError) in
                 guard outcome == .done else { throw APIError(.serviceUnavailable, "The cluster cannot revoke the session right now. Try again.") }
@@ -74,14 +76,15 @@ enum EndConsoleSession: Operation {
 }
 
 extension Session {
-    /// In seconds since 1970. No renewal of a console session lasts longer.
-    fileprivate var consoleLimit: Int64 { issuedAt + 12 * 3_600 }
+    /// The latest expiry that renewals can give a console session, in seconds since 1970.
+    fileprivate var consoleExpiryMax: Int64 { issuedAt + 12 * 3_600 }
 }
 
 extension Call {
-    /// The caller's session, if it is a console's that still counts. None is renewed before every node can revoke it.
+    /// Returns the caller's session if it is a valid console session. Fails until the cluster's level lets every node
+    /// revoke it.
     fileprivate func consoleSession() throws(APIError) -> Session {
-        guard let session = principal.session, session.isOfConsole else {
+        guard let session = principal.session, session.isConsoleSession else {
             throw APIError(.accessDenied, "Only credentials of GetConsoleSession can call \(endpoint.operation.name).")
         }
         _ = try services.authorizer.rights(of: self)

@@ -5,18 +5,19 @@ internal import LMDB
 internal import State
 
 extension Service {
-    static let endingSessions = Service(
-        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [EndSignInSessions.self], writes: .behindBarrier,
+    static let endSignInSessions = Service(
+        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [EndSignInSessions.self], writes: .afterBarrier,
         recorded: RecordedParameters("Person Subject"), secretMembers: [], components: [])
 }
 
-/// Ends a person's sessions in the roles of the caller's account, and those derived from them. Only an operator reaches all accounts.
+/// Ends a person's sessions in the roles of the caller's account, and all sessions derived from them. Only an operator
+/// can do this across accounts.
 enum EndSignInSessions: Operation {
     static let name = "EndSignInSessions"
     static let cost = CostClass.revocation
 
     struct Input: InputStructure {
-        /// The claim `sub`. Unlike a name or an address, it means one person.
+        /// The `sub` claim. Unlike a name or an email address, it identifies exactly one person.
         let subject: String?
         /// Any name that the provider sent.
         let person: String?
@@ -27,8 +28,9 @@ enum EndSignInSessions: Operation {
         }
     }
 
-    private struct Found: Sendable {
-        /// Session names, by ``Person/sessionPrefix``. It includes people who have chosen a role, and not redeemed the code yet.
+    private struct Matches: Sendable {
+        /// Session names, keyed by ``Person/sessionPrefix``. Includes people who have chosen a role but not yet
+        /// redeemed the code.
         var people: [[UInt8]: String] = [:]
         var sessionCount = 0
         var similarNames: [String]?
@@ -41,10 +43,10 @@ enum EndSignInSessions: Operation {
     }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        try call.readAtLength { [account = call.account, now = call.now] in try find(input, in: account, at: now, $0) }.flatMap {
+        try call.readOffloaded { [account = call.account, now = call.now] in try find(input, in: account, at: now, $0) }.flatMap {
             found throws(APIError) in
             for name in found.people.values.sorted() { call.state.audit?.add { $0.add(.detail, "person=\(name)") } }
-            // An invented name adds no row to the state.
+            // Only people who were found are proposed, so an unknown name adds no row to the state.
             return try end(Array(found.people.keys)[...], call).map {
                 PlainOutput { json in
                     json.member("EndedSessions", Int64(found.sessionCount))
@@ -57,11 +59,11 @@ enum EndSignInSessions: Operation {
         }
     }
 
-    private static func find(_ input: Input, in account: AccountID, at now: Timestamp, _ store: StateStore) throws -> Found {
-        var found = Found(otherRegions: try store.pairedClusters().map(\.name))
+    private static func find(_ input: Input, in account: AccountID, at now: Timestamp, _ store: StateStore) throws -> Matches {
+        var found = Matches(otherRegions: try store.pairedClusters().map(\.name))
         try store.environment.read { txn in
             try store.forEachSignIn(prefix: input.subject.map(Person.sessionPrefix(ofSubject:)) ?? [], in: txn) { session in
-                if session.role.account == account, now < session.endsAt, input.person.map(session.person.isCalled) ?? true {
+                if session.role.account == account, now < session.endsAt, input.person.map(session.person.hasName) ?? true {
                     found.people[session.person.sessionPrefix] = session.person.name
                 }
                 return .continue
@@ -76,7 +78,8 @@ enum EndSignInSessions: Operation {
         guard let person = people.first else { return .now(()) }
         return try call.state.propose(Command(SignInCommand.endInAccount(person))).flatMap { outcome throws(APIError) in
             if case .failed(let failure) = outcome { throw APIError(failure) }
-            // The first proposal was checked against the caller's rights, and has outdated that permit.
+            // The first proposal was checked against the caller's permissions, and applying it has invalidated that
+            // permit.
             var call = call
             call.state.permit = nil
             return try end(people.dropFirst(), call)

@@ -4,7 +4,8 @@ internal import Identities
 internal import JSON
 internal import Policies
 
-/// For which issuers a trust policy admits people. A grant names its issuer, so it admits nobody once the settings name another.
+/// The issuers for which a trust policy admits people. A grant names its issuer, so it admits nobody once the settings
+/// name a different one.
 struct GrantedIssuers {
     private(set) var hasCurrent = false
     private(set) var others: Set<String> = []
@@ -25,30 +26,30 @@ struct GrantedIssuers {
     }
 }
 
-/// The roles of all accounts that are meant for people, by the issuers of their grants.
-struct GrantSurvey {
+/// Summarizes the sign-in roles of all accounts by the issuers that their grants name.
+struct GrantSummary {
     private static let shownCountMax = 10
 
     private(set) var currentCount = 0
-    /// Each is a role's ARN, with the other issuers that it names.
-    private var stale: [String] = []
+    /// Each entry is a role's ARN, followed by the other issuers that its grants name.
+    private var staleRoles: [String] = []
 
     init(issuer: String, _ services: Services) throws {
         let directory = services.state.component(SignInDirectory.self)
         for account in try services.identities.accountIDs().compactMap(services.identities.account) {
-            for (role, _) in directory.roleNames(of: account).compactMap(account.identities.trust) {
+            for (role, _) in directory.roleNames(of: account).compactMap(account.identities.roleAndTrustPolicy) {
                 let issuers = GrantedIssuers(trustPolicy: role.trustPolicy, current: Issuer(url: issuer))
                 if issuers.hasCurrent { currentCount += 1 }
-                if !issuers.others.isEmpty { stale.append("\(role.identity.arn) (\(issuers.others.sorted().joined(separator: ", ")))") }
+                if !issuers.others.isEmpty { staleRoles.append("\(role.identity.arn) (\(issuers.others.sorted().joined(separator: ", ")))") }
             }
         }
     }
 
     /// Nil if all grants are for the current issuer.
     var warning: String? {
-        guard !stale.isEmpty else { return nil }
-        let more = stale.count > Self.shownCountMax ? " and \(stale.count - Self.shownCountMax) more" : ""
-        let roles = stale.sorted().prefix(Self.shownCountMax).joined(separator: ", ")
+        guard !staleRoles.isEmpty else { return nil }
+        let more = staleRoles.count > Self.shownCountMax ? " and \(staleRoles.count - Self.shownCountMax) more" : ""
+        let roles = staleRoles.sorted().prefix(Self.shownCountMax).joined(separator: ", ")
         return "grants for another issuer admit nobody here: \(roles)\(more); run 'conclave sign-in grant' again for each, or 'revoke'"
     }
 }

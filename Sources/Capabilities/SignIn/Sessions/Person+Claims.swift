@@ -7,16 +7,16 @@ package import JSON
 internal import Policies
 package import State
 
-/// From what the provider has sent to a ``Person``.
+/// Builds a ``Person`` from the provider's claims.
 extension Person {
-    /// They protect the exchange, and say nothing about the person.
-    private static let unkeptClaims = ["nonce", "at_hash", "c_hash", "s_hash"]
+    /// Claims that only protect the token exchange and say nothing about the person.
+    private static let discardedClaims = ["nonce", "at_hash", "c_hash", "s_hash"]
     private static let essentialClaims = Set(["sub", "aud", "groups", "email", "domain", "auth_time", InternalClaim.omittedClaims] + nameClaims)
 
     /// - Parameters:
-    ///   - identity: From an ID token whose signature and nonce are verified.
-    ///   - userinfo: The answer of the userinfo endpoint, if the settings ask for it.
-    ///   - isUsed: Whether a trust policy asks for a claim. Called only if not all claims can be kept.
+    ///   - identity: The identity from an ID token whose signature and nonce are verified.
+    ///   - userinfo: The response of the userinfo endpoint, if the settings enable it.
+    ///   - hasReceivedRequest: Whether a trust policy refers to a claim. Called only if not all claims can be kept.
     package init(
         _ identity: WebIdentity, userinfo: JSONValue?, settings: SignInSettings, at now: Timestamp, isUsed: (String) -> Bool = { _ in false }
     ) throws(SignInFailure) {
@@ -29,10 +29,10 @@ extension Person {
             sources.append(claims)
         }
         let values = sources.map { source in source.values.merging(source.nested.filter { !source.unreadable.contains($0.key) }) { top, _ in top } }
-        // To count them as none would get around a Deny.
+        // Treating unreadable groups as no groups would bypass a Deny.
         let groups = settings.groupsClaim.lowercased()
         let isUnreadable = sources.map { $0.unreadable.contains { groups == $0 || groups.hasPrefix($0 + ".") } }
-        // Userinfo may make up for a token that has no room for the groups.
+        // Userinfo may supply groups that did not fit into the token.
         guard !isUnreadable.contains(true) || values.last?[groups] != nil else {
             throw .unusableClaims("The provider did not send the claim \(settings.groupsClaim) as a list of names; there may be too many groups.")
         }
@@ -43,8 +43,8 @@ extension Person {
     }
 
     /// - Parameters:
-    ///   - token: Its claims, by name in lower case.
-    ///   - userinfo: The same. It adds the claims that the token lacks, and adds to its lists and its groups.
+    ///   - token: The ID token's claims, keyed by lowercase name.
+    ///   - userinfo: The userinfo claims, keyed likewise. They fill in missing claims and extend lists and groups.
     ///   - unreadable: The names of claims that were sent in a form which policies cannot compare.
     package init(
         token: [String: Claims.Value], userinfo: [String: Claims.Value] = [:], listedRoles: [String]? = nil, unreadable: [String] = [],
@@ -61,18 +61,20 @@ extension Person {
         guard groups.count <= Self.groupCountMax else {
             throw .unusableClaims("The provider sent \(groups.count) groups, and \(Self.groupCountMax) are the limit. It must filter them.")
         }
-        // Anybody who once had an address of a company can keep a private Google account under it. Only accounts of the company have `hd`.
-        let isPrivate = Issuer(url: settings.issuer)?.name == "accounts.google.com" && token["hd"] == nil
+        // Anyone who once had a company email address can keep a private Google account under it. Only the company's
+        // own accounts have the `hd` claim.
+        let isPrivateGoogleAccount = Issuer(url: settings.issuer)?.name == "accounts.google.com" && token["hd"] == nil
         var email = Self.verifiedEmail(token) ?? Self.verifiedEmail(userinfo)
-        if isPrivate, !["gmail.com", "googlemail.com"].contains(email?.split(separator: "@").last) { email = nil }
+        if isPrivateGoogleAccount, !["gmail.com", "googlemail.com"].contains(email?.split(separator: "@").last) { email = nil }
 
         var (sentName, isUnverified) = (email ?? subject, false)
         if let claim = settings.nameClaim {
             guard case .one(let text)? = claims[claim.lowercased()], !text.isEmpty else {
                 throw .unusableClaims("The provider sent no claim \(claim), which names the person here.")
             }
-            // Some providers never say whether an address is verified. The operator who chose this claim vouches for those.
-            let isMarkedUnverified = isPrivate || [token, userinfo].contains { ($0["email_verified"] ?? .one("true")) != .one("true") }
+            // Some providers never say whether an address is verified. By choosing this claim, the operator has chosen
+            // to trust such addresses.
+            let isMarkedUnverified = isPrivateGoogleAccount || [token, userinfo].contains { ($0["email_verified"] ?? .one("true")) != .one("true") }
             (sentName, isUnverified) = (text, claim.lowercased() == "email" && isMarkedUnverified && text.lowercased() != email)
         }
         let name = Self.sessionName(sentName, isUnverified: isUnverified, subject: subject)
@@ -81,20 +83,21 @@ extension Person {
         claims[InternalClaim.unverifiedAddresses] = unverified.isEmpty ? nil : .list(Array(unverified.prefix(2)))
         claims["groups"] = groups.isEmpty ? nil : .list(groups)
         claims["email"] = email.map { .one($0) }
-        claims["domain"] = isPrivate ? nil : email?.split(separator: "@").last.map { .one(String($0)) }
-        for claim in Self.unkeptClaims { claims[claim] = nil }
+        claims["domain"] = isPrivateGoogleAccount ? nil : email?.split(separator: "@").last.map { .one(String($0)) }
+        for claim in Self.discardedClaims { claims[claim] = nil }
         let omitted = unreadable.filter { !Self.essentialClaims.contains($0) }
         claims[InternalClaim.omittedClaims] = omitted.isEmpty ? nil : .list(omitted)
         let (methods, levels) = (token["amr"]?.texts ?? [], token["acr"]?.texts ?? [])
         self.init(
-            attempt: SecureRandom.bytes(Self.attemptByteCount), verifiedAt: now, issuer: settings.issuer, audience: settings.clientId,
+            attemptID: SecureRandom.bytes(Self.attemptIDByteCount), verifiedAt: now, issuer: settings.issuer, audience: settings.clientId,
             subject: subject, name: name,
             hasSecondFactor: methods.contains(where: settings.mfaAmr.contains) || levels.contains(where: settings.mfaAcr.contains),
             listedRoles: listedRoles, claims: claims)
         try omitLargeClaims(unless: isUsed)
     }
 
-    /// Drops unused claims, the largest first, until the person fits. Their names stay, so that a Deny which asks for one still applies.
+    /// Drops unused claims, largest first, until the person fits ``byteCountMax``. Their names are kept, so that a Deny
+    /// that refers to one still applies.
     private mutating func omitLargeClaims(unless isUsed: (String) -> Bool) throws(SignInFailure) {
         var excess = byteCount - Self.byteCountMax
         guard excess > 0 else { return }
@@ -124,7 +127,8 @@ extension Person {
         return (first?.texts ?? []) + (second?.texts ?? []).filter { !known.contains($0) }
     }
 
-    /// Only ASCII: other letters can pass for those of another address once their case is folded.
+    /// Returns the verified email address in lower case. Only ASCII is accepted, since case folding could make other
+    /// letters match someone else's address.
     private static func verifiedEmail(_ claims: [String: Claims.Value]) -> String? {
         guard claims["email_verified"] == .one("true"), case .one(let text)? = claims["email"], text.isVisibleASCII, text.utf8.count <= 254 else {
             return nil
@@ -133,9 +137,10 @@ extension Person {
         return parts.count == 2 && !parts.contains("") ? text.lowercased() : nil
     }
 
-    /// A name that has to be changed, or that may be a colleague's, ends with a digest of the subject, so that two people do not share it.
+    /// Returns the session name. A name that must be rewritten, or that is unverified and could be a colleague's, gets
+    /// a digest of the subject appended so that two people never share it.
     private static func sessionName(_ text: String, isUnverified: Bool, subject: String) -> String {
-        guard let stem = Session.SignIn.stem(ofRewritten: text) ?? (isUnverified ? text.prefix(51) + "-" : nil) else { return text }
+        guard let stem = Session.SignIn.sessionNamePrefix(forInvalidName: text) ?? (isUnverified ? text.prefix(51) + "-" : nil) else { return text }
         return stem + Base64URL.encode(Array(SignInKey.digest(Array(subject.utf8)).prefix(9)))
     }
 }

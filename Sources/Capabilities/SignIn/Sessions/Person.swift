@@ -6,60 +6,66 @@ internal import JSON
 internal import Policies
 internal import State
 
-/// Somebody whom the provider has vouched for, in one attempt to sign in.
+/// A user whom the identity provider has authenticated, in one sign-in attempt.
 package struct Person: Equatable, Sendable {
-    static let attemptByteCount = 16
-    /// How long the person has for the choice of a role.
+    static let attemptIDByteCount = 16
+    /// How long the person has to choose a role.
     package static let validMilliseconds: Int64 = 600_000
     static let groupCountMax = 500
-    /// Of all that is kept.
+    /// The maximum encoded size of a person, including all claims.
     package static let byteCountMax = 32_768
-    /// The claims by which providers name a person. `apply` goes by this list, so it follows the rules of ``FeatureLevel``.
+    /// The claims that providers use to name a person. `apply` depends on this list, so changing it follows the rules
+    /// of ``FeatureLevel``.
     static let nameClaims = [InternalClaim.sentName, InternalClaim.unverifiedAddresses, "preferred_username", "upn", "unique_name", "name"]
 
-    /// Entries of ``Person/claims`` that are the cluster's own. Claims and condition keys are in lower case, so none can name these.
+    /// Entries that the cluster itself adds to ``Person/claims``. Provider claims and condition keys are lowercase, so
+    /// they cannot collide with these.
     enum InternalClaim {
-        /// The value of the claim that the settings name, if the session's name differs from it.
+        /// The name that the provider sent, kept if the session name differs from it.
         static let sentName = "SentName"
         static let unverifiedAddresses = "UnverifiedAddresses"
         /// The names of the claims that were unreadable, or too large to keep.
         static let omittedClaims = "OmittedClaims"
     }
 
-    /// Random. One attempt gives one session at most.
-    let attempt: [UInt8]
+    /// A random ID for the sign-in attempt. One attempt yields at most one session.
+    let attemptID: [UInt8]
     let verifiedAt: Timestamp
     let issuer: String
     let audience: String
     package let subject: String
-    /// Names the session, and the person in the audit trail: 2 to 64 of the characters that AWS allows there.
+    /// The session name, which also identifies the person in the audit trail: 2 to 64 of the characters that AWS allows
+    /// in session names.
     package let name: String
     package let hasSecondFactor: Bool
     /// See `WebIdentity.roles`.
     let listedRoles: [String]?
-    /// The condition keys `ISSUER:CLAIM`. `groups`, `email` and `domain` are as this type has found them, whatever the token calls so.
+    /// The values of the condition keys `ISSUER:CLAIM`. `groups`, `email` and `domain` are derived by this type and
+    /// replace any token claims with those names.
     var claims: [String: Claims.Value]
 
-    /// Verified, and in lower case.
+    /// The verified email address, in lower case.
     package var email: String? { claims["email"]?.texts.first }
     package var groups: [String] { claims["groups"]?.texts ?? [] }
 
-    /// The names that the provider vouches for.
+    /// The names that the provider has verified.
     var verifiedNames: [String] { [name, subject] + (email.map { [$0] } ?? []) }
-    /// The provider's other names for the person, who may have chosen them. They serve to find the person, and prove nothing.
+    /// The provider's other names for the person, who may have chosen them. They are only used for searching and prove
+    /// nothing.
     var otherNames: [String] { Self.nameClaims.flatMap { claims[$0]?.texts.prefix(2) ?? [] }.filter { (1...255).contains($0.utf8.count) } }
+    /// A digest of `sub` that starts the IDs of all of this person's sessions.
     var sessionPrefix: [UInt8] { Self.sessionPrefix(ofSubject: subject) }
 
     static func sessionPrefix(ofSubject subject: String) -> [UInt8] { SignInKey.digest(Array(subject.utf8)) }
 
-    /// Whether that is any of the person's names.
-    package func isCalled(_ text: String) -> Bool { hasVerifiedName(text) || otherNames.contains { $0.isSameName(as: text) } }
+    /// Whether `text` is one of the person's names, verified or not.
+    package func hasName(_ text: String) -> Bool { hasVerifiedName(text) || otherNames.contains { $0.isSameName(as: text) } }
 
     package func hasVerifiedName(_ text: String) -> Bool {
         subject.hasSameBytes(as: text) || [name, email].contains { $0?.isSameName(as: text) == true }
     }
 
-    /// What policies and the audit trail get to know.
+    /// The attributes that policies and the audit trail see.
     package var facts: SignedInPerson {
         var values = claims.mapValues { claim -> ContextValue in
             switch claim {
@@ -72,7 +78,7 @@ package struct Person: Equatable, Sendable {
             values["email"] = .address(address, isVerified: email != nil)
             values["domain"] = address.split(separator: "@").last.map { .address(String($0), isVerified: claims["domain"] != nil) }
         }
-        // The provider may have checked the factor long before this sign-in.
+        // The provider may have checked the second factor long before this sign-in.
         let milliseconds = claims["auth_time"]?.texts.first.flatMap(Double.init).flatMap { Int64(exactly: ($0 * 1_000).rounded()) }
         let checkedAt = min(verifiedAt, milliseconds.map { Timestamp(millisecondsSince1970: max(0, $0)) } ?? verifiedAt)
         return SignedInPerson(
@@ -80,13 +86,14 @@ package struct Person: Equatable, Sendable {
             secondFactorAt: hasSecondFactor ? checkedAt : nil)
     }
 
-    func isOf(_ settings: SignInSettings) -> Bool { issuer == settings.issuer && audience == settings.clientId }
+    /// Whether the person was authenticated by the issuer and for the client in `settings`.
+    func matches(_ settings: SignInSettings) -> Bool { issuer == settings.issuer && audience == settings.clientId }
 }
 
 extension String {
     fileprivate func isSameName(as other: String) -> Bool { utf8.count == other.utf8.count && foldedBytes == other.foldedBytes }
 
-    /// With ASCII letters in lower case. `apply` must not depend on a library's version of Unicode.
+    /// The UTF-8 bytes with ASCII letters in lower case. `apply` must not depend on a library's Unicode version.
     var foldedBytes: [UInt8] { utf8.map { (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains($0) ? $0 | 0x20 : $0 } }
 }
 

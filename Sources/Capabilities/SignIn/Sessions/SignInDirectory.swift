@@ -5,10 +5,11 @@ internal import State
 internal import Synchronization
 internal import Threads
 
-/// What a node's calls need to know of sign-in: which sessions go on, and which roles are meant for people. Safe from any thread.
+/// Answers the sign-in lookups that API calls need: which sessions are active, and which roles allow sign-in.
+/// Thread-safe.
 final class SignInDirectory: SignInRegistry {
     private let store: StateStore
-    /// By the id of the sign-in, so that all its sessions share the memory of the claims.
+    /// Keyed by sign-in ID, so that all sessions derived from one sign-in share one copy of the claims.
     private let people = SharedCache<[UInt8], SignedInPerson>(countMax: 1_024)
     private let roleNames = Mutex<[AccountID: (basis: AccessBasis, names: [String])]>([:])
 
@@ -17,16 +18,17 @@ final class SignInDirectory: SignInRegistry {
     func everySecond() {}
 
     func person(behind signIn: Session.SignIn) throws -> SignedInPerson? {
-        // The page of roles, sent again after signing out, makes a new session of the same id.
+        // Resubmitting the role selection form after signing out creates a new session with the same ID, so compare the
+        // whole reference.
         guard let session = try store.signIn(signIn.id), session.binding != nil, session.reference == signIn else { return nil }
         return people.value(for: signIn.id, orMake: { session.person.facts })
     }
 
     func isRevoked(consoleSession caller: Principal) throws -> Bool { try store.isRevoked(consoleSession: caller) }
 
-    /// The roles of an account that admit some people. All its roles are looked at only once for each revision.
+    /// Returns the account's roles that allow sign-in. The roles are scanned only once per account revision.
     func roleNames(of account: IdentityDirectory.Account) -> [String] {
-        if let known = roleNames.withLock({ $0[account.basis.account] }), known.basis == account.basis { return known.names }
+        if let cached = roleNames.withLock({ $0[account.basis.account] }), cached.basis == account.basis { return cached.names }
         let names = account.identities.signInRoleNames
         roleNames.withLock { $0[account.basis.account] = (account.basis, names) }
         return names
@@ -34,7 +36,7 @@ final class SignInDirectory: SignInRegistry {
 }
 
 extension SignInSession {
-    /// As the tokens of its credentials name it.
+    /// The reference to this sign-in that its session tokens carry.
     package var reference: Session.SignIn {
         Session.SignIn(
             id: id, account: role.account.description, person: person.name, hasSecondFactor: person.hasSecondFactor,

@@ -4,23 +4,24 @@ internal import Encodings
 internal import Keyring
 package import State
 
-/// Seals what is in flight, so that any node can take the next step and none stores anything for it.
+/// Encrypts the state of sign-ins in progress, so that any node can handle the next step and no node has to store it.
 ///
 ///     number of the session key (4) | salt (16) | expiry and message, sealed | tag (16)        in base64url
 ///
-/// The keys follow from those of session tokens, so a restore and `rotate-keys --end-sessions` void every message. Safe from any thread.
+/// The keys are derived from the session token keys, so a restore or `rotate-keys --end-sessions` invalidates every
+/// message. Thread-safe.
 package struct SignInSeal: Sendable {
     private static let saltByteCount = 16
-    /// Each message has a key of its own.
+    /// A fixed nonce is safe because each message has its own key.
     private static let nonce = [UInt8](repeating: 0, count: AESGCM.nonceByteCount)
 
     private let store: StateStore
 
     package init(store: StateStore) { self.store = store }
 
-    /// Adds 44 bytes before base64url.
+    /// Seals a message, which adds 44 bytes before base64url encoding.
     ///
-    /// - Parameter purpose: A word for each kind of message. A message opens under no other.
+    /// - Parameter purpose: A label for the kind of message. The message opens only under the same label.
     package func seal(_ message: [UInt8], for purpose: String, until expiry: Timestamp) throws(SignInFailure) -> String {
         guard let current = try? store.sessionKeys().keys.current else { throw .unavailable }
         let (salt, nonce) = (SecureRandom.bytes(Self.saltByteCount), Self.nonce)
@@ -34,7 +35,7 @@ package struct SignInSeal: Sendable {
         return Base64URL.encode(sealed)
     }
 
-    /// - Returns: Nil for what this cluster did not seal for that purpose, and for what has expired.
+    /// - Returns: Nil if this cluster did not seal the text for that purpose, or if it has expired.
     package func open(_ text: String, for purpose: String, at now: Timestamp) -> [UInt8]? {
         guard let bytes = Base64URL.decode(text.utf8.span.bytes) else { return nil }
         let parts = try? ByteReader.decode(bytes.span.bytes) { reader throws(DecodingFailure) in

@@ -2,7 +2,7 @@ import Access
 package import ByteCodec
 import State
 
-extension StoredSettings {
+extension StoredSignInSettings {
     private static let format: UInt8 = 1
 
     func write(to bytes: inout [UInt8]) {
@@ -28,9 +28,9 @@ extension StoredSettings {
 }
 
 extension Person {
-    /// For a message that ``SignInSeal`` seals.
+    /// Encodes the person, for a stored session or for a message that ``SignInSeal`` seals.
     package func write(to bytes: inout [UInt8]) {
-        bytes.write(raw: attempt)
+        bytes.write(raw: attemptID)
         bytes.write(verifiedAt)
         for text in [issuer, audience, subject, name] { bytes.write(text) }
         bytes.write(hasSecondFactor)
@@ -49,7 +49,7 @@ extension Person {
     }
 
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
-        attempt = try reader.bytes(Self.attemptByteCount)
+        attemptID = try reader.bytes(Self.attemptIDByteCount)
         verifiedAt = try reader.timestamp()
         (issuer, audience, subject, name) = (try reader.text(), try reader.text(), try reader.text(), try reader.text())
         hasSecondFactor = try reader.flag()

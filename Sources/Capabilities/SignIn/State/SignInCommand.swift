@@ -4,20 +4,23 @@ internal import Crypto
 internal import LMDB
 internal import State
 
-/// The mutation's account plays a part only where a case says so. A command that the state does not allow fails with `accessChanged`.
+/// Changes to the sign-in state. The mutation's account matters only where a case says so. A command that the current
+/// state does not allow fails with `accessChanged`.
 enum SignInCommand: Equatable, Sendable {
-    /// Nil disables sign-in. That, another issuer and another client end all sessions.
-    case configure(StoredSettings?)
-    /// Stores a session whose code is not redeemed yet. The first choice of an attempt stands.
+    /// Stores the settings; nil disables sign-in. Disabling it, or changing the issuer or the client, ends all
+    /// sessions.
+    case configure(StoredSignInSettings?)
+    /// Stores a session whose code is not redeemed yet. The first role chosen in an attempt wins.
     case offer(SignInSession)
-    /// Redeems a session's code, once. `role` is the unique id of the role that the proposer has decided about.
+    /// Redeems a session's code, at most once. `role` is the unique ID of the role that the proposer authorized.
     case begin([UInt8], role: String, binding: String)
     case end([UInt8])
-    /// Ends the sessions of everybody with that name, address or `sub`.
+    /// Ends the sessions of everyone with that name, email address or `sub`.
     case endPerson(String)
-    /// Removes those of the rows with these keys that have expired.
+    /// Removes the rows with these keys if they have expired.
     case sweep([[UInt8]])
-    /// Lists the session of an access key of the mutation's account as revoked, in the row with that key, until it would have ended anyway.
+    /// Marks a console session of the mutation's account as revoked, in the row with that key, until the session would
+    /// have expired anyway.
     case revokeConsoleSession([UInt8], until: Timestamp)
     /// Ends the sessions in roles of the mutation's account whose ids begin with that ``Person/sessionPrefix``.
     case endInAccount([UInt8])
@@ -39,8 +42,8 @@ extension SignInCommand: StateCommand {
     }
 
     init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
-        switch try reader.choice() as Kind {
-        case .configure: self = .configure(try reader.optional(StoredSettings.init(from:)))
+        switch try reader.enumCase() as Kind {
+        case .configure: self = .configure(try reader.optional(StoredSignInSettings.init(from:)))
         case .offer: self = .offer(try SignInSession(from: &reader))
         case .begin: self = .begin(try reader.key(), role: try reader.text(), binding: try reader.text())
         case .end: self = .end(try reader.key())
@@ -88,7 +91,8 @@ extension SignInCommand: StateCommand {
 
     func effects(in schema: Schema) -> CommandEffects {
         switch self {
-        // Also for `begin`: no node may decide about the new credentials by a commit that lacks their session.
+        // This includes `begin`: no node may authorize the new credentials against a commit that does not contain their
+        // session.
         case .configure, .offer, .begin, .end, .endPerson, .revokeConsoleSession, .endInAccount:
             CommandEffects(resource: nil, others: [], rights: .ofAccount, commit: .beforeAnswer)
         case .sweep: .none
@@ -102,7 +106,7 @@ extension SignInCommand: StateCommand {
         }
     }
 
-    var claimsPresent: Bool { true }
+    var requiresConfirmedTime: Bool { true }
 
     func wrappedKeys(of account: AccountID) -> [WrappedKey] {
         switch self {
@@ -111,7 +115,7 @@ extension SignInCommand: StateCommand {
         }
     }
 
-    func protection(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
 
     func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         switch self {
@@ -127,12 +131,12 @@ extension SignInCommand: StateCommand {
         return .done
     }
 
-    func noteActs(of outcome: Outcome, in transition: inout Transition) {}
-    func record(_ outcome: Outcome, in fields: inout AuditFields) {}
+    func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
+    func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }
 
 extension ByteReader {
-    /// An id or a key, within LMDB's limits.
+    /// Reads a session ID or a row key, and checks that it is within LMDB's key limits.
     fileprivate mutating func key() throws(DecodingFailure) -> [UInt8] {
         let key = try field(max: 64)
         guard !key.isEmpty else { throw .unknownValue }

@@ -2,20 +2,21 @@ internal import API
 internal import CommandLine
 internal import Policies
 
-/// The provider through which people sign in to this region. The operator sets it for all accounts; each account's trust policies decide who
-/// gets which role. The client secret is not part of it.
+/// The identity provider through which people sign in to this region. The operator configures it for all accounts; each
+/// account's trust policies decide who gets which role. The client secret is in ``StoredSignInSettings``.
 package struct SignInSettings: Codable, Equatable, Sendable {
     static let sessionSecondsDefault = 43_200
 
-    /// The provider's URL, exactly as its tokens have it.
+    /// The provider's URL, exactly as it appears in its tokens.
     package var issuer: String
     package var clientId: String
-    /// `https://HOST[:PORT]`, by which browsers and the AWS CLI reach any node.
+    /// The `https://HOST[:PORT]` at which browsers and the AWS CLI reach any node.
     package var publicUrl: String
     package var scopes = ["openid", "email", "profile"]
     package var groupsClaim = "groups"
-    /// Nil: the verified address, or else `sub`.
+    /// The claim that names the person. If nil, the verified email address is used, or `sub` if there is none.
     package var nameClaim: String?
+    /// Whether sign-in also fetches claims from the provider's userinfo endpoint.
     package var asksUserinfo = false
     /// The values of `amr`, and of `acr`, that count as a second factor.
     package var mfaAmr: [String] = []
@@ -25,19 +26,20 @@ package struct SignInSettings: Codable, Equatable, Sendable {
 
     package init(issuer: String, clientId: String, publicUrl: String) { (self.issuer, self.clientId, self.publicUrl) = (issuer, clientId, publicUrl) }
 
-    /// What the operator registers at the provider.
+    /// The redirect URI that the operator registers at the provider.
     package var redirectURL: String { publicUrl + "/v1/callback" }
 
-    /// As trust policies of an account name the provider. The account needs no provider of that name in IAM.
+    /// Returns the provider's ARN as an account's trust policies spell it. The account does not need an IAM provider
+    /// with that name.
     package func providerARN(account: String, partition: String) -> String {
         "arn:\(partition):iam::\(account):oidc-provider/\(Issuer(url: issuer)?.spelling ?? issuer)"
     }
 
-    /// Whether sessions that began under `other` go on.
+    /// Whether issuer and client ID are the same, so that sessions started under `other` stay valid.
     func isSameClient(as other: SignInSettings) -> Bool { issuer == other.issuer && clientId == other.clientId }
 
-    /// - Parameter takesShortSessions: For trying things out.
-    func check(takesShortSessions: Bool) throws(OperatorError) {
+    /// - Parameter allowsShortSessions: Allows session limits below 15 minutes, for testing.
+    func check(allowsShortSessions: Bool) throws(OperatorError) {
         guard Issuer(url: issuer) != nil, issuer.hasPrefix("https://"), issuer.utf8.count <= 255 else {
             throw OperatorError("--issuer must be the provider's URL without a query, like https://login.example.org/realms/staff")
         }
@@ -52,15 +54,15 @@ package struct SignInSettings: Codable, Equatable, Sendable {
             throw OperatorError("\(flag) takes at most 32 values, each of 1 to 255 ASCII characters without blanks")
         }
         guard scopes.contains("openid") else { throw OperatorError("the scopes must include openid") }
-        guard ((takesShortSessions ? 1 : 900)...86_400).contains(sessionSeconds) else {
+        guard ((allowsShortSessions ? 1 : 900)...86_400).contains(sessionSeconds) else {
             throw OperatorError("--session-limit must be between 15m and 24h")
         }
     }
 }
 
-/// The settings as they are stored.
-struct StoredSettings: Equatable, Sendable {
-    /// The secret is wrapped like that of an access key with this id, which no key has.
+/// The sign-in settings and the wrapped client secret, as stored.
+struct StoredSignInSettings: Equatable, Sendable {
+    /// The client secret is wrapped like an access key's secret, under this ID, which no real access key has.
     static let secretID = "sign-in/client-secret"
 
     var settings: SignInSettings

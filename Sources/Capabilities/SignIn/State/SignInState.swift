@@ -5,9 +5,9 @@ internal import Keyring
 internal import LMDB
 internal import State
 
-/// What sign-in adds to the replicated state. None of it goes to other regions.
+/// The commands and tables that sign-in adds to the replicated state. None of it is replicated to other regions.
 enum SignInState {
-    static let description = StateDescription(commands: [SignInCommand.self], tables: [.signIn], observers: [RestoredSignIns()])
+    static let description = StateDescription(commands: [SignInCommand.self], tables: [.signIn], observers: [SignInRestoreObserver()])
 }
 
 extension StateTables {
@@ -15,9 +15,9 @@ extension StateTables {
 }
 
 extension TableDescription {
-    /// A ``SignInKey`` -> its sealed row.
+    /// Maps a ``SignInKey`` to its sealed row.
     static let signIn = TableDescription(
-        "signIn", place: 26, sweep: .sealed(.signIn) { row, key, step in key == SignInKey.settings ? try step.renew(settings: row) : row },
+        "signIn", snapshotOrder: 26, sweep: .sealed(.signIn) { row, key, step in key == SignInKey.settings ? try step.rewrap(settings: row) : row },
         verify: nil)
 }
 
@@ -27,40 +27,44 @@ extension SweptTable {
 
 /// The keys of the table `signIn`.
 enum SignInKey {
-    /// Of the ``StoredSettings``.
+    /// The key of the ``StoredSignInSettings`` row.
     static let settings: [UInt8] = [1]
-    /// Before the id of a ``SignInSession``.
+    /// The key prefix of ``SignInSession`` rows; the session's ID follows it.
     static let sessions: [UInt8] = [2]
 
-    /// Of the time at which the operator last ended the sessions of somebody with that name, address or `sub`.
-    static func ending(of name: String) -> [UInt8] { [3] + digest(name.foldedBytes) }
+    /// The key of the row that stores when the operator last ended the sessions for that name, email address or `sub`.
+    static func lastEnded(of name: String) -> [UInt8] { [3] + digest(name.foldedBytes) }
 
-    /// Of the time at which an account last ended the sessions of the person with that ``Person/sessionPrefix``.
-    static func ending(of person: [UInt8], in account: AccountID) -> [UInt8] { [5] + digest(Array(account.description.utf8) + person) }
+    /// The key of the row that stores when an account last ended the sessions of the person with that
+    /// ``Person/sessionPrefix``.
+    static func lastEnded(of person: [UInt8], in account: AccountID) -> [UInt8] { [5] + digest(Array(account.description.utf8) + person) }
 
-    /// Before the revocations of all console sessions that were opened with the same access key as the caller's.
-    static func revocations(beside caller: Principal) -> [UInt8] { [4] + digest(Array("\(caller.account)/\(caller.session?.key?.id ?? "")".utf8)) }
+    /// The key prefix shared by the revocations of all console sessions that were opened with the same access key as
+    /// the caller's.
+    static func revocationPrefix(forAccessKeyOf caller: Principal) -> [UInt8] { [4] + digest(Array("\(caller.account)/\(caller.session?.key?.id ?? "")".utf8)) }
 
-    /// Of the time until which the caller's console session would have lasted, once it is revoked.
-    static func revocation(of caller: Principal) -> [UInt8] { revocations(beside: caller) + digest(Array(caller.accessKeyID.utf8)) }
+    /// The key of the row that marks the caller's console session as revoked. The row stores when the session would
+    /// have expired.
+    static func revocation(of caller: Principal) -> [UInt8] { revocationPrefix(forAccessKeyOf: caller) + digest(Array(caller.accessKeyID.utf8)) }
 
     static func digest(_ bytes: [UInt8]) -> [UInt8] { SHA256.hash(bytes.span.bytes).withUnsafeBytes { [UInt8]($0.prefix(16)) } }
 }
 
 extension Transition {
-    fileprivate func renew(settings row: [UInt8]) throws -> [UInt8] {
-        var stored = try ByteReader.decode(row.span.bytes, StoredSettings.init(from:))
-        guard let secret = stored.wrappedSecret, isOld(secret.span.bytes) else { return row }
-        stored.wrappedSecret = try store.keyring.rewrapCredential(secret, accessKeyID: StoredSettings.secretID, account: "", term: keyTerm)
+    fileprivate func rewrap(settings row: [UInt8]) throws -> [UInt8] {
+        var stored = try ByteReader.decode(row.span.bytes, StoredSignInSettings.init(from:))
+        guard let secret = stored.wrappedSecret, isWrappedUnderOldTerm(secret.span.bytes) else { return row }
+        stored.wrappedSecret = try store.keyring.rewrapCredential(secret, accessKeyID: StoredSignInSettings.secretID, account: "", term: keyTerm)
         var bytes: [UInt8] = []
         stored.write(to: &bytes)
         return bytes
     }
 }
 
-/// A restored cluster keeps the settings, and has no sessions: some may have been ended since the snapshot.
-private struct RestoredSignIns: StateObserver {
-    func follow(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {}
+/// Removes all sessions from a restored cluster, since some may have been ended after the snapshot was taken. The
+/// settings are kept.
+private struct SignInRestoreObserver: StateObserver {
+    func handle(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {}
 
     func separateFromOriginal(_ store: StateStore, in txn: inout WriteTransaction) throws {
         var keys: [[UInt8]] = []

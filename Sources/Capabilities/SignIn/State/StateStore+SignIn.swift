@@ -10,14 +10,15 @@ extension StateStore {
     /// Nil while sign-in is not enabled.
     package func signInSettings() throws -> SignInSettings? { try storedSignInSettings()?.settings }
 
-    /// The settings with their client secret, which is nil for a public client. Read together, so that no secret goes to another provider.
+    /// Returns the settings and their client secret, which is nil for a public client. They are read together so that a
+    /// secret is never sent to a different provider.
     package func signInClient() throws -> (settings: SignInSettings, secret: SecretBytes?)? {
         guard let stored = try storedSignInSettings() else { return nil }
-        let secret = try stored.wrappedSecret.map { try keyring.unwrapCredential($0.span.bytes, accessKeyID: StoredSettings.secretID, account: "") }
+        let secret = try stored.wrappedSecret.map { try keyring.unwrapCredential($0.span.bytes, accessKeyID: StoredSignInSettings.secretID, account: "") }
         return (stored.settings, secret)
     }
 
-    /// The sessions that go on at `now`, of which `isWanted` says so, by id.
+    /// Returns the sessions that are active at `now` and satisfy `isWanted`, ordered by ID.
     package func signIns(
         at now: Timestamp, prefix: [UInt8] = [], after id: [UInt8]? = nil, limit: Int = .max, where isWanted: (SignInSession) -> Bool
     ) throws -> [SignInSession] {
@@ -32,7 +33,7 @@ extension StateStore {
         return found
     }
 
-    /// Names of people with a session that are a few typing errors away from `name`; nil for none.
+    /// Returns the names of signed-in people that are within a few typos of `name`; nil if there are none.
     func signInNames(near name: String, in account: AccountID?, at now: Timestamp) throws -> [String]? {
         let people = try signIns(at: now) { account ?? $0.role.account == $0.role.account }.map(\.person)
         let names = Set(people.flatMap { [$0.name, $0.email].compactMap { $0 } + $0.otherNames })
@@ -40,10 +41,10 @@ extension StateStore {
         return near.isEmpty ? nil : Array(near.prefix(5))
     }
 
-    func storedSignInSettings() throws -> StoredSettings? { try environment.read { txn in try storedSignInSettings(in: txn) } }
+    func storedSignInSettings() throws -> StoredSignInSettings? { try environment.read { txn in try storedSignInSettings(in: txn) } }
 
-    func storedSignInSettings(in txn: borrowing some Transaction & ~Copyable) throws -> StoredSettings? {
-        try signInRow(SignInKey.settings, in: txn, StoredSettings.init(from:))
+    func storedSignInSettings(in txn: borrowing some Transaction & ~Copyable) throws -> StoredSignInSettings? {
+        try signInRow(SignInKey.settings, in: txn, StoredSignInSettings.init(from:))
     }
 
     func signIn(_ id: [UInt8]) throws -> SignInSession? { try environment.read { txn in try signIn(id, in: txn) } }
@@ -52,21 +53,21 @@ extension StateStore {
         try signInRow(SignInKey.sessions + id, in: txn, SignInSession.init(from:))
     }
 
-    /// Whether the operator or the account has ended the person's sessions since the provider vouched for them.
+    /// Whether the operator or the account has ended the person's sessions since the provider authenticated them.
     func wasEnded(_ person: Person, for account: AccountID, at level: FeatureLevel, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
         let names = person.verifiedNames + (level >= .v0_10 ? person.otherNames : [])
-        for key in names.map(SignInKey.ending(of:)) + [SignInKey.ending(of: person.sessionPrefix, in: account)] {
-            if let time = try ending(key, in: txn), time >= person.verifiedAt { return true }
+        for key in names.map(SignInKey.lastEnded(of:)) + [SignInKey.lastEnded(of: person.sessionPrefix, in: account)] {
+            if let time = try timestampRow(key, in: txn), time >= person.verifiedAt { return true }
         }
         return false
     }
 
     func isRevoked(consoleSession caller: Principal) throws -> Bool {
-        try environment.read { txn in try ending(SignInKey.revocation(of: caller), in: txn) != nil }
+        try environment.read { txn in try timestampRow(SignInKey.revocation(of: caller), in: txn) != nil }
     }
 
-    func revokedConsoleSessionCount(beside caller: Principal) throws -> Int {
-        let prefix = SignInKey.revocations(beside: caller)
+    func revokedConsoleSessionCount(forAccessKeyOf caller: Principal) throws -> Int {
+        let prefix = SignInKey.revocationPrefix(forAccessKeyOf: caller)
         var count = 0
         try environment.read { txn in
             try tables.signIn.raw.forEach(prefix: prefix.span.bytes, from: .edge, in: txn) { _, _ in
@@ -77,10 +78,10 @@ extension StateStore {
         return count
     }
 
-    /// When a row can be removed; nil for the settings, and for a row that is not there.
+    /// Returns the time after which a row can be removed; nil for the settings row and for a missing row.
     func expiry(ofSignInRow key: [UInt8], in txn: borrowing some Transaction & ~Copyable) throws -> Timestamp? {
         if key.starts(with: SignInKey.sessions) { return try signInRow(key, in: txn, SignInSession.init(from:))?.endsAt }
-        return key == SignInKey.settings ? nil : try ending(key, in: txn)?.adding(milliseconds: 2 * Person.validMilliseconds)
+        return key == SignInKey.settings ? nil : try timestampRow(key, in: txn)?.adding(milliseconds: 2 * Person.validMilliseconds)
     }
 
     func forEachSignIn(
@@ -93,7 +94,7 @@ extension StateStore {
         }
     }
 
-    private func ending(_ key: [UInt8], in txn: borrowing some Transaction & ~Copyable) throws -> Timestamp? {
+    private func timestampRow(_ key: [UInt8], in txn: borrowing some Transaction & ~Copyable) throws -> Timestamp? {
         try signInRow(key, in: txn) { reader throws(DecodingFailure) in try reader.timestamp() }
     }
 
@@ -110,7 +111,8 @@ extension SignInSession {
 }
 
 extension SessionKeys {
-    /// - Returns: Nil for a key that vouches for nothing any more.
+    /// - Returns: Nil if the key is unknown, or was retired so long ago that no session signed with it can still be
+    ///   valid.
     func key(_ number: UInt32, at now: Timestamp) -> Key? {
         let old = retired.filter { now < $0.signedUntil.adding(milliseconds: Self.sessionSecondsMax * 1_000) }.map(\.key)
         return ([current, next].compactMap { $0 } + old).first { $0.number == number }

@@ -1,12 +1,12 @@
 internal import LMDB
 internal import State
 
-/// The rules of ``SignInCommand``.
+/// Applies ``SignInCommand`` to the state.
 extension Transition {
-    /// One more ends the person's session that would expire first.
+    /// Exceeding this limit ends the person's session that would expire first.
     static let signInsPerPersonMax = 32
 
-    mutating func configureSignIn(_ stored: StoredSettings?, in txn: inout WriteTransaction) throws {
+    mutating func configureSignIn(_ stored: StoredSignInSettings?, in txn: inout WriteTransaction) throws {
         if let old = try store.storedSignInSettings(in: txn), stored?.settings.isSameClient(as: old.settings) != true {
             try end(try signIns(in: txn) { _ in true }, in: &txn)
         }
@@ -17,7 +17,7 @@ extension Transition {
 
     mutating func offer(_ session: SignInSession, in txn: inout WriteTransaction) throws {
         let (person, id) = (session.person, session.id)
-        guard let settings = try store.storedSignInSettings(in: txn)?.settings, person.isOf(settings),
+        guard let settings = try store.storedSignInSettings(in: txn)?.settings, person.matches(settings),
             try !store.wasEnded(person, for: session.role.account, at: mutation.level, in: txn)
         else { throw StoreFailure.accessChanged }
         if let first = try store.signIn(id, in: txn) {
@@ -45,12 +45,12 @@ extension Transition {
     }
 
     mutating func endSignIns(of name: String, in txn: inout WriteTransaction) throws {
-        // An address may have changed between two sign-ins of one person.
+        // Match by subject, since a person's email address may have changed between two sign-ins.
         let isAnyName = mutation.level >= .v0_10
-        let subjects = Set(try signIns(in: txn) { isAnyName ? $0.person.isCalled(name) : $0.person.hasVerifiedName(name) }.map(\.subject))
+        let subjects = Set(try signIns(in: txn) { isAnyName ? $0.person.hasName(name) : $0.person.hasVerifiedName(name) }.map(\.subject))
         try end(try signIns(in: txn) { subjects.contains($0.person.sessionPrefix) }, in: &txn)
-        // The person may be on the page of roles right now.
-        let (key, time) = (SignInKey.ending(of: name), mutation.at)
+        // Record the time, since the person may be on the role selection page right now.
+        let (key, time) = (SignInKey.lastEnded(of: name), mutation.at)
         try seal(tables.signIn, key: key.span.bytes, in: &txn) { $0.write(time) }
     }
 
@@ -58,17 +58,19 @@ extension Transition {
     mutating func endSignInsInAccount(of person: [UInt8], in txn: inout WriteTransaction) throws {
         let (account, time) = (mutation.account, mutation.at)
         try end(try signIns(prefix: person, in: txn) { $0.role.account == account }, in: &txn)
-        // Otherwise the page of roles, sent again, would start a new session without the provider.
-        let key = SignInKey.ending(of: person, in: account)
+        // Without this row, resubmitting the role selection form would start a new session without going through the
+        // provider.
+        let key = SignInKey.lastEnded(of: person, in: account)
         try seal(tables.signIn, key: key.span.bytes, in: &txn) { $0.write(time) }
     }
 
     mutating func revokeConsoleSession(_ key: [UInt8], until time: Timestamp, in txn: inout WriteTransaction) throws {
         try seal(tables.signIn, key: key.span.bytes, in: &txn) { $0.write(time) }
-        try accountChanged(in: &txn)
+        try advanceAccountRevision(in: &txn)
     }
 
-    /// No account gets a new revision: the credentials of an expired session have expired too.
+    /// Removes expired rows. No account revision is incremented, because an expired session's credentials have expired
+    /// too.
     mutating func sweepSignIns(_ keys: [[UInt8]], in txn: inout WriteTransaction) throws {
         for key in keys {
             guard let expiry = try store.expiry(ofSignInRow: key, in: txn), expiry <= mutation.at else { continue }
@@ -76,7 +78,7 @@ extension Transition {
         }
     }
 
-    /// A session without its claims, which may be long.
+    /// A session without its claims, which may be large.
     private struct Summary {
         let id: [UInt8]
         let subject: [UInt8]
@@ -102,12 +104,13 @@ extension Transition {
         try seal(tables.signIn, key: key.span.bytes, in: &txn, session.write)
     }
 
-    /// The new revisions drop cached rights, and refuse the writes that are under way.
+    /// Deletes the sessions and increments their accounts' revisions, which invalidates cached permissions and rejects
+    /// in-flight writes.
     private mutating func end(_ sessions: [Summary], in txn: inout WriteTransaction) throws {
         for session in sessions {
             let key = SignInKey.sessions + session.id
             try delete(tables.signIn, key: key.span.bytes, in: &txn)
         }
-        for account in Set(sessions.map(\.account)).sorted(by: { $0.rawValue < $1.rawValue }) { try accountChanged(account, in: &txn) }
+        for account in Set(sessions.map(\.account)).sorted(by: { $0.rawValue < $1.rawValue }) { try advanceAccountRevision(account, in: &txn) }
     }
 }

@@ -2,7 +2,8 @@ internal import LMDB
 internal import Logging
 internal import State
 
-/// Removes expired sessions and codes, by proposing it: `apply` decides. Nothing depends on how soon.
+/// Proposes the removal of expired sessions and codes; `apply` checks the expiry again. Correctness does not depend on
+/// how soon it runs.
 struct SignInSweeper: LeaderTask {
     private static let rowsPerSweepMax = 500
 
@@ -10,7 +11,7 @@ struct SignInSweeper: LeaderTask {
 
     func run(with state: StateHandle) async {
         while !Task.isCancelled {
-            if await sweep(with: state) < Self.rowsPerSweepMax { await state.rest(.seconds(60)) }
+            if await sweep(with: state) < Self.rowsPerSweepMax { await state.sleep(.seconds(60)) }
         }
     }
 
@@ -18,11 +19,11 @@ struct SignInSweeper: LeaderTask {
     func sweep(with state: StateHandle) async -> Int {
         do {
             let now = state.now
-            let keys = try state.store.withIndex(Expiring.self) { index, _ in
-                index.entries(of: Expiring(), before: now).prefix(Self.rowsPerSweepMax).map(\.key)
+            let keys = try state.store.withIndex(ExpiringRows.self) { index, _ in
+                index.entries(of: ExpiringRows(), before: now).prefix(Self.rowsPerSweepMax).map(\.key)
             }
             guard !keys.isEmpty else { return 0 }
-            return (try? await state.change(Command(SignInCommand.sweep(keys)))) == .done ? keys.count : 0
+            return (try? await state.proposeAndWait(Command(SignInCommand.sweep(keys)))) == .done ? keys.count : 0
         } catch {
             logger.warning("expired sign-in sessions cannot be listed", metadata: ["error": "\(error)"])
             return 0
@@ -30,7 +31,7 @@ struct SignInSweeper: LeaderTask {
     }
 }
 
-private struct Expiring: RowGroup {
+private struct ExpiringRows: RowGroup {
     static var table: TableDescription { .signIn }
 
     static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> [Self: Timestamp] {

@@ -1,18 +1,18 @@
 import ByteCodec
 
-/// The log's numbers have their least significant byte first.
+/// The log stores numbers in little-endian byte order.
 extension ByteWriter {
-    mutating func write<Number: FixedWidthInteger>(little number: Number) { write(number.byteSwapped) }
+    mutating func write<Number: FixedWidthInteger>(littleEndian number: Number) { write(number.byteSwapped) }
 }
 
 extension ByteReader {
-    mutating func little<Number: FixedWidthInteger>(_ type: Number.Type = Number.self) throws(DecodingFailure) -> Number {
+    mutating func littleEndian<Number: FixedWidthInteger>(_ type: Number.Type = Number.self) throws(DecodingFailure) -> Number {
         try number(type).byteSwapped
     }
 
-    /// A flag that takes a whole number.
-    mutating func littleFlag<Number: FixedWidthInteger>(_ type: Number.Type) throws(DecodingFailure) -> Bool {
-        let number = try little(type)
+    /// Reads a Boolean that is stored as an integer of the given width.
+    mutating func littleEndianFlag<Number: FixedWidthInteger>(_ type: Number.Type) throws(DecodingFailure) -> Bool {
+        let number = try littleEndian(type)
         guard number == 0 || number == 1 else { throw .unknownValue }
         return number == 1
     }

@@ -73,12 +73,12 @@ struct Record {
 
     /// What a header says, and the checksum of the payload.
     private static func fields(_ header: inout ByteReader) throws(DecodingFailure) -> (Record, payloadChecksum: UInt32) {
-        let length: UInt32 = try header.little()
+        let length: UInt32 = try header.littleEndian()
         guard let kind = Kind(rawValue: try header.number()) else { throw .unknownValue }
         let endsWrite = try header.flag()
         try header.expect(0 as UInt16)
-        let (index, term): (UInt64, UInt64) = (try header.little(), try header.little())
-        let (synced, payloadChecksum, chain): (UInt32, UInt32, UInt32) = (try header.little(), try header.little(), try header.little())
+        let (index, term): (UInt64, UInt64) = (try header.littleEndian(), try header.littleEndian())
+        let (synced, payloadChecksum, chain): (UInt32, UInt32, UInt32) = (try header.littleEndian(), try header.littleEndian(), try header.littleEndian())
         try header.expect(0 as UInt32)
         let record = Record(
             kind: kind, endsWrite: endsWrite, index: index, term: term, payloadByteCount: Int(length), syncedBefore: Int(synced) * 8, chain: chain)

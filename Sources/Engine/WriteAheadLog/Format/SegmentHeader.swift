@@ -49,14 +49,14 @@ struct SegmentHeader: Equatable {
     /// All that stands before the records, with empty slots.
     func encode() -> [UInt8] {
         var fields: [UInt8] = []
-        for number in [identity.cluster, identity.node, sequence, nonce, oldest, previousSequence, UInt64(previousEnd)] { fields.write(little: number) }
+        for number in [identity.cluster, identity.node, sequence, nonce, oldest, previousSequence, UInt64(previousEnd)] { fields.write(littleEndian: number) }
         state.append(to: &fields)
         var bytes = [UInt8](capacity: Self.byteCount)
-        bytes.write(little: Self.magic)
-        bytes.write(little: Self.formatVersion)
-        bytes.write(little: UInt32(Self.prefixByteCount + fields.count))
+        bytes.write(littleEndian: Self.magic)
+        bytes.write(littleEndian: Self.formatVersion)
+        bytes.write(littleEndian: UInt32(Self.prefixByteCount + fields.count))
         bytes.write(raw: fields)
-        bytes.write(little: bytes.withUnsafeBytes { CRC32C.of($0) })
+        bytes.write(littleEndian: bytes.withUnsafeBytes { CRC32C.of($0) })
         precondition(bytes.count <= Self.blockByteCount, "a handful of memberships of a handful of nodes fits")
         bytes.append(contentsOf: repeatElement(0, count: Self.byteCount - bytes.count))
         return bytes
@@ -73,18 +73,18 @@ struct SegmentHeader: Equatable {
         let block = UnsafeRawBufferPointer(rebasing: bytes[..<blockByteCount])
         let reading: Reading? = try? ByteReader.decode(block.bytes) { reader throws(DecodingFailure) in
             defer { reader.skipRest() }
-            guard try reader.little() == magic else { throw .unknownValue }
-            let version: UInt32 = try reader.little()
-            let length = Int(try reader.little(UInt32.self))
+            guard try reader.littleEndian() == magic else { throw .unknownValue }
+            let version: UInt32 = try reader.littleEndian()
+            let length = Int(try reader.littleEndian(UInt32.self))
             guard length + 4 <= block.count else { throw .truncated }
             let checksum = UInt32(littleEndian: block.loadUnaligned(fromByteOffset: length, as: UInt32.self))
             guard CRC32C.of(UnsafeRawBufferPointer(rebasing: block[..<length])) == checksum else { throw .unknownValue }
             guard version == formatVersion else { return .unknownFormat(version) }
             return .header(
                 SegmentHeader(
-                    identity: LogIdentity(cluster: try reader.little(), node: try reader.little()), sequence: try reader.little(),
-                    nonce: try reader.little(), oldest: try reader.little(), previousSequence: try reader.little(),
-                    previousEnd: try reader.little(), state: try LogState(&reader)))
+                    identity: LogIdentity(cluster: try reader.littleEndian(), node: try reader.littleEndian()), sequence: try reader.littleEndian(),
+                    nonce: try reader.littleEndian(), oldest: try reader.littleEndian(), previousSequence: try reader.littleEndian(),
+                    previousEnd: try reader.littleEndian(), state: try LogState(&reader)))
         }
         return reading ?? .unreadable
     }

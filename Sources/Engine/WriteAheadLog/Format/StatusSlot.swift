@@ -24,11 +24,11 @@ struct StatusSlot: Equatable {
 
     func encode(nonce: UInt64) -> [UInt8] {
         var bytes: [UInt8] = []
-        bytes.write(little: counter)
-        bytes.write(little: UInt64(syncedEnd))
-        bytes.write(little: oldest)
+        bytes.write(littleEndian: counter)
+        bytes.write(littleEndian: UInt64(syncedEnd))
+        bytes.write(littleEndian: oldest)
         EntryCoding.append(hardState, to: &bytes)
-        bytes.write(little: bytes.withUnsafeBytes { Self.checksum($0, nonce) })
+        bytes.write(littleEndian: bytes.withUnsafeBytes { Self.checksum($0, nonce) })
         return bytes
     }
 
@@ -40,7 +40,7 @@ struct StatusSlot: Equatable {
             guard Self.checksum(bytes, nonce) == checksum else { return nil }
             return try? ByteReader.decode(bytes.bytes) { reader throws(DecodingFailure) in
                 StatusSlot(
-                    counter: try reader.little(), syncedEnd: try reader.little(), oldest: try reader.little(), hardState: try EntryCoding.hardState(&reader))
+                    counter: try reader.littleEndian(), syncedEnd: try reader.littleEndian(), oldest: try reader.littleEndian(), hardState: try EntryCoding.hardState(&reader))
             }
         }
         return slots.max { $0.counter < $1.counter }

@@ -55,12 +55,12 @@ struct LogState: Equatable {
     func append(to bytes: inout [UInt8]) {
         EntryCoding.append(hardState, to: &bytes)
         EntryCoding.append(lastID, to: &bytes)
-        bytes.write(little: commit.raw)
+        bytes.write(littleEndian: commit.raw)
         bytes.write(isDamaged)
         let kept = memberships.suffix(Self.membershipsMax)
         bytes.write(UInt8(kept.count))
         for record in kept {
-            bytes.write(little: record.index.raw)
+            bytes.write(littleEndian: record.index.raw)
             EntryCoding.append(record.membership, to: &bytes)
         }
         bytes.write(optional: boundary) { EntryCoding.append($1, to: &$0) }
@@ -71,11 +71,11 @@ struct LogState: Equatable {
         hardState = try EntryCoding.hardState(&reader)
         lastID = try EntryCoding.entryID(&reader)
         base = lastID
-        commit = LogIndex(try reader.little())
+        commit = LogIndex(try reader.littleEndian())
         isDamaged = try reader.flag()
         let count: UInt8 = try reader.number()
         for _ in 0..<count {
-            memberships.append(MembershipRecord(index: LogIndex(try reader.little()), membership: try EntryCoding.membership(&reader)))
+            memberships.append(MembershipRecord(index: LogIndex(try reader.littleEndian()), membership: try EntryCoding.membership(&reader)))
         }
         boundary = try reader.optional(EntryCoding.snapshot)
     }

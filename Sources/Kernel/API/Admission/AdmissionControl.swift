@@ -1,18 +1,18 @@
 internal import Synchronization
 
-/// Shares a node's threads and memory among callers, with one ``FairQueue`` for each ``CostClass``. Safe from any thread.
+/// Divides a node's threads and memory fairly among callers, with one ``FairQueue`` per ``CostClass``. Thread-safe.
 package final class AdmissionControl: Sendable {
-    /// Called once, on any thread: with a turn, or with nil for an entry that was dropped.
-    typealias Resolution = @Sendable (Turn?) -> Void
+    /// Called once, on any thread: with a turn if the entry may run, or with nil if it was dropped.
+    typealias Completion = @Sendable (Turn?) -> Void
 
-    /// The permission to run. It ends with ``finish()``, or when it is released.
+    /// Permission to run one queued entry. It ends with ``finish()``, or when this object is deallocated.
     final class Turn: Sendable {
         private let admission: AdmissionControl
         private let cost: CostClass
-        private let share: Share
+        private let share: CallerShare
         private let isFinished = Atomic(false)
 
-        fileprivate init(_ admission: AdmissionControl, _ cost: CostClass, _ share: Share) {
+        fileprivate init(_ admission: AdmissionControl, _ cost: CostClass, _ share: CallerShare) {
             (self.admission, self.cost, self.share) = (admission, cost, share)
         }
 
@@ -24,9 +24,9 @@ package final class AdmissionControl: Sendable {
         }
     }
 
-    private typealias Queue = FairQueue<Resolution>
+    private typealias Queue = FairQueue<Completion>
 
-    package let throttled = ThrottledCallers()
+    package let throttledCallers = ThrottledCallers()
     private let queues = Mutex<[CostClass: Queue]>([:])
 
     init(watchersMax: Int) {
@@ -35,13 +35,15 @@ package final class AdmissionControl: Sendable {
         queues.withLock { [limits] in $0[.watch] = Queue(limits) }
     }
 
+    /// Queues work for a caller.
+    ///
     /// - Parameters:
     ///   - byteCount: The memory that the entry holds while it waits.
-    ///   - resolve: May be called before this returns.
-    /// - Returns: The entry's number; nil if there is no room for it, and then `resolve` is never called.
-    func enqueue(_ cost: CostClass, for share: Share, byteCount: Int, _ resolve: @escaping Resolution) -> UInt64? {
+    ///   - completion: May be called before this method returns.
+    /// - Returns: The entry's number, or nil if the queue has no room. In that case `completion` is never called.
+    func enqueue(_ cost: CostClass, for share: CallerShare, byteCount: Int, _ completion: @escaping Completion) -> UInt64? {
         let (number, started, dropped) = queues.withLock { queues in
-            let number = queues[cost, default: Queue(cost.limits)].add(resolve, for: share, byteCount: byteCount, at: .now)
+            let number = queues[cost, default: Queue(cost.limits)].add(completion, for: share, byteCount: byteCount, at: .now)
             let started = Self.startAll(in: &queues[cost, default: Queue(cost.limits)])
             return (number, started, queues[cost]?.dropExcess(newest: share) ?? [])
         }
@@ -50,14 +52,14 @@ package final class AdmissionControl: Sendable {
         return dropped.contains { $0.number == number } ? nil : number
     }
 
-    /// Removes a waiting entry without resolving it.
-    func cancel(_ number: UInt64, _ cost: CostClass, of share: Share) {
+    /// Removes a waiting entry without calling its completion handler.
+    func cancel(_ number: UInt64, _ cost: CostClass, of share: CallerShare) {
         // The entry's closure is released outside the lock.
         _ = queues.withLock { $0[cost]?.remove(number, of: share) }
     }
 
-    /// - Returns: Nil if the share would have to wait.
-    func turnWithoutWaiting(_ cost: CostClass, for share: Share) -> Turn? {
+    /// - Returns: A turn if the caller can start immediately; otherwise nil.
+    func turnWithoutWaiting(_ cost: CostClass, for share: CallerShare) -> Turn? {
         queues.withLock { $0[cost, default: Queue(cost.limits)].startNow(for: share) } ? Turn(self, cost, share) : nil
     }
 
@@ -67,7 +69,7 @@ package final class AdmissionControl: Sendable {
         for entry in dropped { entry.item(nil) }
     }
 
-    private func finish(_ cost: CostClass, _ share: Share) {
+    private func finish(_ cost: CostClass, _ share: CallerShare) {
         let started = queues.withLock { queues in
             queues[cost]?.finish(share)
             return Self.startAll(in: &queues[cost, default: Queue(cost.limits)])

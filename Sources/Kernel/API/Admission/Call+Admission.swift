@@ -3,20 +3,23 @@ internal import NIOCore
 package import State
 
 extension Call {
-    /// Runs `job` on another thread when it is the caller's turn, and continues on the call's event loop.
+    /// Runs `job` on another thread once the caller gets a turn, then continues on the call's event loop.
     ///
-    /// The job must not touch the call's audit record. Long work belongs in several jobs, so that other callers get turns in between.
+    /// The job must not touch the call's audit record. Split long work into several jobs, so that other callers get
+    /// turns in between.
     ///
-    /// - Parameter byteCount: The memory that the job holds besides the call's input.
-    /// - Returns: Fails with ThrottlingException if the caller has more than its share of a full queue, or has waited too long.
+    /// - Parameter byteCount: The memory that the job holds in addition to the call's input.
+    /// - Returns: The job's result. Fails with ThrottlingException if the queue is full and the caller exceeds its
+    ///   share, or if the job waits too long.
     package func offload<Value: Sendable>(
         holding byteCount: Int = 0, _ job: @escaping @Sendable () throws -> Value
     ) throws(APIError) -> Reply<Value> {
-        // An operation that does such work must declare it.
+        // An operation that offloads work must declare a cost class other than `light`.
         guard endpoint.cost != .light else { throw .internalFailure }
         let promise = eventLoop.makePromise(of: Value.self)
         enqueue(endpoint.cost == .revocation ? .revocation : .query, byteCount: heldByteCount + byteCount, promise) { turn in
-            // A queue of its own gets a thread at once. The turns limit the number of these threads.
+            // A dedicated dispatch queue gets a thread immediately. Admission control bounds the number of these
+            // threads.
             DispatchQueue(label: "conclave.query").async {
                 let result = Result(catching: job)
                 turn.finish()
@@ -26,12 +29,12 @@ extension Call {
         return .later(promise.futureResult)
     }
 
-    /// As ``read(_:)``, for a query that may take long.
-    package func readAtLength<Value: Sendable>(_ query: @escaping @Sendable (StateStore) throws -> Value) throws(APIError) -> Reply<Value> {
+    /// Like ``read(_:)``, but runs a potentially slow query off the event loop.
+    package func readOffloaded<Value: Sendable>(_ query: @escaping @Sendable (StateStore) throws -> Value) throws(APIError) -> Reply<Value> {
         try read { _ in () }.flatMap { [cluster = services.state] _ throws(APIError) in try offload { try cluster.query(query) } }
     }
 
-    /// Whether the whole call needs a turn, and not only the jobs that it offloads.
+    /// Whether the whole call needs a turn, rather than only the jobs that it offloads.
     var needsTurn: Bool {
         switch endpoint.cost {
         case .light, .query, .revocation, .watch: false
@@ -40,7 +43,7 @@ extension Call {
         }
     }
 
-    /// Runs `body` on the call's event loop when it is the caller's turn. The turn lasts until the reply is complete.
+    /// Runs `body` on the call's event loop once the caller gets a turn. The turn lasts until the reply is complete.
     func inTurn<Value: Sendable>(_ body: @escaping @Sendable () throws(APIError) -> Reply<Value>) throws(APIError) -> Reply<Value> {
         let before = try services.authorizer.rights(of: self)
         let promise = eventLoop.makePromise(of: Value.self)
@@ -48,9 +51,10 @@ extension Call {
             eventLoop.execute {
                 promise.futureResult.whenComplete { _ in turn.finish() }
                 do throws(APIError) {
-                    // The caller may have lost its key or a right while it waited. An ``Attempt`` then decides again.
+                    // The caller may have lost its key or a permission while it waited. If so, ``AuthorizationAttempt``
+                    // authorizes the call again.
                     let after = try services.authorizer.rights(of: self)
-                    guard state.permit == nil || after.basis == before.basis && after.lenderBasis == before.lenderBasis else { throw .accessChanged }
+                    guard state.permit == nil || after.basis == before.basis && after.sourceAccountBasis == before.sourceAccountBasis else { throw .accessChanged }
                     switch try body() {
                     case .now(let value): promise.succeed(value)
                     case .later(let future): future.cascade(to: promise)
@@ -63,7 +67,8 @@ extension Call {
         return .later(promise.futureResult)
     }
 
-    /// For a part of a call that costs more than its class allows.
+    /// Runs `body` in a turn of class `cost`. Use it for a part of a call that is more expensive than the call's own
+    /// class allows.
     package func withTurn<Value>(of cost: CostClass, _ body: () async throws -> Value) async throws -> Value {
         let promise = eventLoop.makePromise(of: AdmissionControl.Turn.self)
         enqueue(cost, byteCount: heldByteCount, promise) { promise.succeed($0) }
@@ -72,14 +77,14 @@ extension Call {
         return try await body()
     }
 
-    /// What a waiting call holds. Parsed input takes up to eight times its text, as in a list of one-letter names.
-    /// A watcher keeps only its filters.
+    /// The estimated memory that a waiting call holds. Parsed input takes up to eight times the size of its text (for
+    /// example, a list of one-letter names). A watcher keeps only its filters.
     private var heldByteCount: Int { 2_048 + (endpoint.cost == .watch ? 0 : 8 * bodyByteCount) }
 
     private func enqueue<Value: Sendable>(
         _ cost: CostClass, byteCount: Int, _ promise: EventLoopPromise<Value>, start: @escaping @Sendable (AdmissionControl.Turn) -> Void
     ) {
-        let number = services.admission.enqueue(cost, for: Share(of: principal), byteCount: byteCount) { turn in
+        let number = services.admission.enqueue(cost, for: CallerShare(of: principal), byteCount: byteCount) { turn in
             if let turn { start(turn) } else { promise.fail(APIError.throttled) }
         }
         if number == nil { promise.fail(APIError.throttled) }

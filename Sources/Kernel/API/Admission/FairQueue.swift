@@ -1,37 +1,38 @@
 internal import Access
 
-/// Whose share of a queue a call counts against.
-struct Share: Hashable, Sendable {
+/// Identifies the account and caller whose share of a queue a call counts against.
+struct CallerShare: Hashable, Sendable {
     let account: String
-    /// The same for all sessions of a role or user, so more sessions give no larger share. A person who signed in has one share in all roles.
+    /// Identical for all sessions of a role or user, so opening more sessions does not increase the share. A signed-in
+    /// person has one share across all roles.
     let caller: String
 }
 
-extension Share {
+extension CallerShare {
     init(of principal: Principal) {
         let session = principal.session
-        // The root chooses the names of its federated users.
+        // The root can name its federated users freely, so they all count against the root's share.
         let isRoot = principal.isRoot || session?.source == .federatedUser(of: nil)
         self.init(account: principal.account, caller: session?.signIn.map { "person \($0.person)" } ?? (isRoot ? "root" : principal.ownerID))
     }
 }
 
 struct QueueLimits: Sendable {
-    /// How many entries may run at a time.
+    /// The maximum number of entries that run concurrently, per caller, per account and per node.
     let running: (caller: Int, account: Int, node: Int)
-    /// For all waiting entries together. One caller may use all of it while nobody else needs any.
+    /// The limit on all waiting entries combined. One caller may use all of it while no other caller is waiting.
     var waitingCount: Int
     let waitingByteCount: Int
     /// How long an entry may wait; nil for no limit.
     let timeout: Duration?
 }
 
-/// A queue that gives turns to accounts in rotation, and within an account to its callers. When it is full, it drops the newest entries of the
-/// largest caller in the largest account. It has no clock and no lock.
+/// A queue that serves accounts round-robin, and the callers within each account likewise. When full, it drops the
+/// newest entries of the heaviest caller in the heaviest account. It reads no clock and takes no lock.
 struct FairQueue<Item> {
     struct Entry {
         let number: UInt64
-        let share: Share
+        let share: CallerShare
         let byteCount: Int
         let addedAt: ContinuousClock.Instant
         let item: Item
@@ -41,12 +42,12 @@ struct FairQueue<Item> {
         var running = 0
         var waitingCount = 0
         var waitingByteCount = 0
-        /// The lowest is served next.
+        /// The value of `counter` at the last turn. The lowest value is served next.
         var lastTurn: UInt64 = 0
 
         var isIdle: Bool { running == 0 && waitingCount == 0 }
 
-        mutating func count(_ entry: Entry, _ sign: Int) {
+        mutating func updateWaiting(_ entry: Entry, _ sign: Int) {
             waitingCount += sign
             waitingByteCount += sign * entry.byteCount
         }
@@ -66,59 +67,59 @@ struct FairQueue<Item> {
     var limits: QueueLimits
     private var total = Usage()
     private var accounts: [String: Account] = [:]
-    /// Numbers entries and turns.
+    /// The source of sequence numbers for entries and turns.
     private var counter: UInt64 = 0
 
     init(_ limits: QueueLimits) { self.limits = limits }
 
     /// Adds a waiting entry. Call ``startNext()`` and ``dropExcess(newest:)`` afterwards.
-    mutating func add(_ item: Item, for share: Share, byteCount: Int, at now: ContinuousClock.Instant) -> UInt64 {
+    mutating func add(_ item: Item, for share: CallerShare, byteCount: Int, at now: ContinuousClock.Instant) -> UInt64 {
         let (account, caller) = register(share)
         counter += 1
         let entry = Entry(number: counter, share: share, byteCount: byteCount, addedAt: now, item: item)
         caller.waiting.append(entry)
-        count(entry, 1, account, caller)
+        updateWaiting(entry, 1, account, caller)
         return entry.number
     }
 
-    /// Takes the entry whose turn it is, if the limits let one run. Call ``finish(_:)`` when it is done.
+    /// Dequeues the next entry, if the limits allow one to run. Call ``finish(_:)`` when its work is done.
     mutating func startNext() -> Entry? {
         guard total.waitingCount > 0, total.running < limits.running.node else { return nil }
         let ready = accounts.values.filter { $0.usage.waitingCount > 0 && $0.usage.running < limits.running.account }
         for account in ready.sorted(by: { $0.usage.lastTurn < $1.usage.lastTurn }) {
             let callers = account.callers.values.lazy.filter { [limits] in !$0.waiting.isEmpty && $0.usage.running < limits.running.caller }
             guard let caller = callers.min(by: { $0.usage.lastTurn < $1.usage.lastTurn }), let entry = caller.waiting.popFirst() else { continue }
-            // A slice keeps the elements before its start alive.
+            // Copy the slice now and then, because it keeps already dequeued elements alive.
             if caller.waiting.startIndex > caller.waiting.count { caller.waiting = Array(caller.waiting)[...] }
-            count(entry, -1, account, caller)
+            updateWaiting(entry, -1, account, caller)
             start(account, caller)
             return entry
         }
         return nil
     }
 
-    /// Takes a turn without waiting.
+    /// Takes a turn without queueing.
     ///
-    /// - Returns: False if the limits let nothing more run for that share.
-    mutating func startNow(for share: Share) -> Bool {
+    /// - Returns: False if the limits allow nothing more to run for this share.
+    mutating func startNow(for share: CallerShare) -> Bool {
         let (account, caller) = register(share)
-        defer { forgetIfIdle(share) }
+        defer { removeIfIdle(share) }
         guard total.running < limits.running.node, account.usage.running < limits.running.account, caller.usage.running < limits.running.caller
         else { return false }
         start(account, caller)
         return true
     }
 
-    mutating func finish(_ share: Share) {
+    mutating func finish(_ share: CallerShare) {
         guard let account = accounts[share.account], let caller = account.callers[share.caller] else { return }
         total.running -= 1
         account.usage.running -= 1
         caller.usage.running -= 1
-        forgetIfIdle(share)
+        removeIfIdle(share)
     }
 
-    /// - Returns: Nil if the entry does not wait any more.
-    mutating func remove(_ number: UInt64, of share: Share) -> Entry? {
+    /// - Returns: The removed entry, or nil if it is no longer waiting.
+    mutating func remove(_ number: UInt64, of share: CallerShare) -> Entry? {
         guard let account = accounts[share.account], let caller = account.callers[share.caller] else { return nil }
         var range = caller.waiting.indices
         while range.count > 1 {
@@ -127,15 +128,16 @@ struct FairQueue<Item> {
         }
         guard let index = range.first, caller.waiting[index].number == number else { return nil }
         let entry = caller.waiting.remove(at: index)
-        count(entry, -1, account, caller)
-        forgetIfIdle(share)
+        updateWaiting(entry, -1, account, caller)
+        removeIfIdle(share)
         return entry
     }
 
-    /// Drops entries until the waiting ones are within the limits.
+    /// Drops waiting entries until the queue is within its limits.
     ///
-    /// - Parameter newest: The share that added last. It loses a tie, so that two equal callers do not displace each other in turn.
-    mutating func dropExcess(newest: Share) -> [Entry] {
+    /// - Parameter newest: The share that added the latest entry. It loses ties, so that two equally heavy callers do
+    ///   not keep evicting each other's entries.
+    mutating func dropExcess(newest: CallerShare) -> [Entry] {
         var dropped: [Entry] = []
         while total.waitingCount > limits.waitingCount || total.waitingByteCount > limits.waitingByteCount {
             let size: (Usage) -> Int = total.waitingByteCount > limits.waitingByteCount ? { $0.waitingByteCount } : { $0.waitingCount }
@@ -158,8 +160,8 @@ struct FairQueue<Item> {
         return expired.compactMap { remove($0.number, of: $0.share) }
     }
 
-    /// A new account or caller joins the rotation at its end.
-    private mutating func register(_ share: Share) -> (Account, Caller) {
+    /// Finds or creates the share's account and caller. New ones join at the end of the round-robin order.
+    private mutating func register(_ share: CallerShare) -> (Account, Caller) {
         let account = accounts[share.account] ?? Account()
         let caller = account.callers[share.caller] ?? Caller()
         counter += 1
@@ -168,7 +170,7 @@ struct FairQueue<Item> {
         return (account, caller)
     }
 
-    private mutating func forgetIfIdle(_ share: Share) {
+    private mutating func removeIfIdle(_ share: CallerShare) {
         guard let account = accounts[share.account] else { return }
         if account.callers[share.caller]?.usage.isIdle == true { account.callers[share.caller] = nil }
         if account.usage.isIdle { accounts[share.account] = nil }
@@ -181,9 +183,9 @@ struct FairQueue<Item> {
         (caller.usage.running, caller.usage.lastTurn) = (caller.usage.running + 1, counter)
     }
 
-    private mutating func count(_ entry: Entry, _ sign: Int, _ account: Account, _ caller: Caller) {
-        total.count(entry, sign)
-        account.usage.count(entry, sign)
-        caller.usage.count(entry, sign)
+    private mutating func updateWaiting(_ entry: Entry, _ sign: Int, _ account: Account, _ caller: Caller) {
+        total.updateWaiting(entry, sign)
+        account.usage.updateWaiting(entry, sign)
+        caller.usage.updateWaiting(entry, sign)
     }
 }

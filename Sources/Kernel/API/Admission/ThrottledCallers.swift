@@ -2,43 +2,44 @@ internal import Access
 package import State
 internal import Synchronization
 
-/// Remembers who got ThrottlingException from this node, so that lasting throttling becomes a finding. Safe from any thread.
+/// Tracks the callers that this node has answered with ThrottlingException, so that persistent throttling is reported
+/// as a finding. Thread-safe.
 package final class ThrottledCallers: Sendable {
     package struct Caller: Sendable {
         package let account: AccountID
-        /// An ARN: that of the role for its sessions. For a person who signed in, the name.
+        /// The caller's ARN; for a role session, the role's ARN; for a signed-in person, the person's name.
         package let name: String
-        /// Of the latest throttled call.
+        /// The action of the most recently throttled call.
         package fileprivate(set) var action: String
         package fileprivate(set) var count = 0
-        fileprivate let first: ContinuousClock.Instant
-        fileprivate var last: ContinuousClock.Instant
+        fileprivate let firstThrottledAt: ContinuousClock.Instant
+        fileprivate var lastThrottledAt: ContinuousClock.Instant
     }
 
-    /// Throttling lasts if it goes on for this long, and has ended after a pause of this length.
+    /// Throttling counts as persistent after this long, and as ended after a gap of this length.
     private static let period = Swift.Duration.seconds(10)
     private static let countMax = 4_096
 
-    private let callers = Mutex<[Share: Caller]>([:])
+    private let callers = Mutex<[CallerShare: Caller]>([:])
 
-    func note(_ principal: Principal, action: String, partition: String, at now: ContinuousClock.Instant = .now) {
+    func record(_ principal: Principal, action: String, partition: String, at now: ContinuousClock.Instant = .now) {
         guard principal.kind != .anonymous, let account = AccountID(principal.account) else { return }
-        let share = Share(of: principal)
+        let share = CallerShare(of: principal)
         callers.withLock { callers in
-            if let known = callers[share], now - known.last > Self.period { callers[share] = nil }
+            if let known = callers[share], now - known.lastThrottledAt > Self.period { callers[share] = nil }
             guard callers[share] != nil || callers.count < Self.countMax else { return }
             var caller =
-                callers[share] ?? Caller(account: account, name: Self.name(of: principal, partition), action: action, first: now, last: now)
-            (caller.action, caller.count, caller.last) = (action, caller.count + 1, now)
+                callers[share] ?? Caller(account: account, name: Self.name(of: principal, partition), action: action, firstThrottledAt: now, lastThrottledAt: now)
+            (caller.action, caller.count, caller.lastThrottledAt) = (action, caller.count + 1, now)
             callers[share] = caller
         }
     }
 
-    /// Those whose throttling lasts, the most throttled first.
-    package func lasting(at now: ContinuousClock.Instant = .now) -> [Caller] {
+    /// Returns the persistently throttled callers, the most throttled first.
+    package func persistentlyThrottled(at now: ContinuousClock.Instant = .now) -> [Caller] {
         callers.withLock { callers in
-            callers = callers.filter { now - $0.value.last <= Self.period }
-            return callers.values.filter { $0.last - $0.first >= Self.period }.sorted { $0.count > $1.count }
+            callers = callers.filter { now - $0.value.lastThrottledAt <= Self.period }
+            return callers.values.filter { $0.lastThrottledAt - $0.firstThrottledAt >= Self.period }.sorted { $0.count > $1.count }
         }
     }
 

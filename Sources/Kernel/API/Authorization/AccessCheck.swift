@@ -2,14 +2,14 @@ internal import Access
 internal import Identities
 package import Policies
 
-/// A caller before the policies, with something that it wants to do something to.
+/// Evaluates policies for one caller and one resource, for any number of actions.
 package struct AccessCheck {
     private let resource: Resource
     private let facts: RequestFacts<Call>
     private let name: ResourceName
-    private let shown: String?
-    private let ownDecision: ((Action) throws(APIError) -> Decision)?
-    /// The resource's own policy.
+    private let displayName: String?
+    private let customDecision: ((Action) throws(APIError) -> Decision)?
+    /// The resource-based policy.
     package var policy: Policy?
 
     /// - Parameter input: See ``Operation/condition(_:of:)``.
@@ -19,7 +19,7 @@ package struct AccessCheck {
 
     init(_ call: Call, _ rights: CallerRights, on resource: Resource, _ description: ResourceDescription) throws(APIError) {
         guard let name = description.name else { throw .invalidName }
-        (self.resource, self.name, shown, policy, ownDecision) = (resource, name, description.shown, description.policy, description.decide)
+        (self.resource, self.name, displayName, policy, customDecision) = (resource, name, description.displayName, description.policy, description.decide)
         facts = RequestFacts(call: call, rights: rights, resource: description.facts, input: description.conditions)
     }
 
@@ -28,32 +28,35 @@ package struct AccessCheck {
     ) throws(APIError) -> ResourceDescription {
         let account = call.principal.account
         switch resource {
-        case .any: return ResourceDescription(name: .any(in: account), shown: nil, conditions: input)
+        case .any: return ResourceDescription(name: .any(in: account), displayName: nil, conditions: input)
         case .other(let resource): return try resource.describe(call, rights, input: input)
         case .identity(let arn, let shown):
             let identities = try call.services.identities.current(call.account)?.identities
-            let identity = identities?.facts(of: arn)
+            let identity = identities?.resourceAttributes(of: arn)
             return ResourceDescription(
-                name: arn == "*" ? .any(in: account) : name(ofIdentity: identity?.arn ?? arn, owner: account), shown: shown,
+                name: arn == "*" ? .any(in: account) : name(ofIdentity: identity?.arn ?? arn, owner: account), displayName: shown,
                 conditions: { key in
                     guard case .text(let text)? = input(key) else { return input(key) ?? identity?.condition(key) }
-                    return .text(identities?.spelled(policy: text) ?? text)
+                    return .text(identities?.canonicalARN(policy: text) ?? text)
                 })
         case .renamed(let arn, let newName, let newPath):
-            let identity = try call.services.identities.current(call.account)?.identities.facts(of: arn)
+            let identity = try call.services.identities.current(call.account)?.identities.resourceAttributes(of: arn)
             let new = renamed(identity?.arn ?? arn, to: newName, path: newPath)
-            return ResourceDescription(name: ResourceName(arn: new), shown: new, conditions: { input($0) ?? identity?.condition($0) })
+            return ResourceDescription(name: ResourceName(arn: new), displayName: new, conditions: { input($0) ?? identity?.condition($0) })
         }
     }
 
-    /// A provider is one and the same with and without the slash at the end of its URL, so a Deny of either name holds.
+    /// Returns the resource name of an IAM identity. An OIDC provider is the same with or without a trailing slash in
+    /// its URL, so a Deny on either spelling applies.
     package static func name(ofIdentity arn: String, owner: String) -> ResourceName? {
         let name = ResourceName(arn: arn, owner: owner)
         guard name?.account == owner, arn.contains(":\(owner):oidc-provider/") else { return name }
-        return ResourceName(arn: arn.hasSuffix("/") ? String(arn.dropLast()) : arn, optionalEnding: "/")
+        return ResourceName(arn: arn.hasSuffix("/") ? String(arn.dropLast()) : arn, optionalSuffix: "/")
     }
 
-    /// - Parameter arn: `arn:aws:iam::123456789012:user/path/name`.
+    /// Returns `arn` with its name or path replaced.
+    ///
+    /// - Parameter arn: For example, `arn:aws:iam::123456789012:user/path/name`.
     private static func renamed(_ arn: String, to name: String?, path: String?) -> String {
         guard let pathStart = arn.firstIndex(of: "/"), let nameStart = arn.lastIndex(of: "/").map(arn.index(after:)) else { return arn }
         return "\(arn[..<pathStart])\(path ?? String(arn[pathStart..<nameStart]))\(name ?? String(arn[nameStart...]))"
@@ -61,23 +64,23 @@ package struct AccessCheck {
 
     package func isAllowed(_ action: Action) throws(APIError) -> Bool { isLockoutExemption(action) ? true : try decide(action).isAllowed }
 
-    /// Whether a statement denies it, whatever others allow.
+    /// Whether a statement explicitly denies the action, regardless of what other statements allow.
     package func isDenied(_ action: Action) throws(APIError) -> Bool { try decide(action).isForbidden }
 
-    /// AWS's sentence for a caller who may not; nil for one who may.
+    /// Returns AWS's access-denied message, or nil if the action is allowed.
     package func refusal(of action: Action) throws(APIError) -> String? {
         let principal = facts.call.principal
-        guard !isLockoutExemption(action), let refusal = try decide(action).refusal(of: action, to: principal.arn, on: shown) else { return nil }
-        return facts.call.services.authorizer.claimedSessions?.explaining(refusal, of: action, to: principal) ?? refusal
+        guard !isLockoutExemption(action), let refusal = try decide(action).refusal(of: action, to: principal.arn, on: displayName) else { return nil }
+        return facts.call.services.authorizer.runnerSessions?.clarify(refusal, of: action, to: principal) ?? refusal
     }
 
-    /// - Throws: AccessDeniedException with AWS's sentence.
+    /// - Throws: AccessDeniedException with AWS's message.
     package func require(_ action: Action) throws(APIError) {
         if let refusal = try refusal(of: action) { throw APIError(.accessDenied, refusal) }
     }
 
     private func decide(_ action: Action) throws(APIError) -> Decision {
-        if let ownDecision { return try ownDecision(action) }
+        if let customDecision { return try customDecision(action) }
         let request = AccessRequest(caller: facts.rights.caller, action: action, resource: name)
         return facts.rights.policies.decide(request, resourcePolicy: policy) { facts.value($0) }
     }

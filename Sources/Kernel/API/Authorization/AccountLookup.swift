@@ -1,9 +1,10 @@
 internal import Identities
 internal import State
 
-/// Shows the rules of one account what there is in the others. It waits for nothing, so it is only as new as this node's state.
+/// Lets one account's IAM rules look up identities in other accounts. It uses no read barrier, so results are only as
+/// fresh as this node's state.
 struct AccountLookup: OtherAccounts {
-    /// Weak, because the directory keeps the accounts, and each account keeps this lookup.
+    /// Weak, because the directory retains the accounts, and each account retains this lookup.
     weak let directory: IdentityDirectory?
 
     func identities(of account: String) throws(IdentityFailure) -> AccountIdentities? {

@@ -4,104 +4,108 @@ package import Policies
 package import State
 internal import Threads
 
-/// A caller as policies see it, with all policies that come with it. A class, so that handing it on copies one reference: that happens at every call.
+/// A caller as policies see it, with all policies that apply to it. It is a class because every call passes it around,
+/// and that copies only one reference.
 package final class CallerRights: Sendable {
     package let caller: Caller
     package let policies: CallerPolicies
-    /// Tags of the user or role, and over them those of the session, for `aws:PrincipalTag`.
+    /// The tags of the user or role, overridden by the session's tags, for `aws:PrincipalTag`.
     let tags: [String: String]
-    /// `aws:PrincipalArn`: of a session in a role, that of the role.
+    /// The value of `aws:PrincipalArn`. For a role session, this is the role's ARN.
     package let arn: String
-    /// What this was read from: the caller's account, and that of the key behind its session, if it is another.
+    /// The revision of the caller's account that these rights were read from.
     package let basis: AccessBasis
-    let lenderBasis: AccessBasis?
-    /// Of a session that comes from a sign-in.
+    /// The revision of the source account (see ``IdentityDirectory/sourceAccount(of:)``); nil unless the session is
+    /// cross-account.
+    let sourceAccountBasis: AccessBasis?
+    /// Set if the session originates from a sign-in.
     let person: SignedInPerson?
 
     package init(
-        caller: Caller, policies: CallerPolicies, tags: [String: String], arn: String, basis: AccessBasis, lenderBasis: AccessBasis? = nil,
+        caller: Caller, policies: CallerPolicies, tags: [String: String], arn: String, basis: AccessBasis, sourceAccountBasis: AccessBasis? = nil,
         person: SignedInPerson? = nil
     ) {
         self.person = person
-        (self.caller, self.policies, self.tags, self.arn, self.basis, self.lenderBasis) = (caller, policies, tags, arn, basis, lenderBasis)
+        (self.caller, self.policies, self.tags, self.arn, self.basis, self.sourceAccountBasis) = (caller, policies, tags, arn, basis, sourceAccountBasis)
     }
 }
 
-/// Puts the rights of callers together: once for each key or session, and again when its account has changed.
+/// Caches ``CallerRights`` per access key or session, and rebuilds them when the account changes.
 ///
-/// Safe from any thread.
+/// Thread-safe.
 package final class CallerRightsCache: Sendable {
-    /// Most that are kept; when there are more, all are dropped and made again.
+    /// The maximum number of entries. Exceeding it clears the cache.
     private static let countMax = 4_096
 
-    private struct Known {
-        /// Held, so that no other one gets its address.
+    private struct CachedRights {
+        /// Retained so that no other principal can reuse its address, which is the cache key.
         let principal: Principal
         let rights: CallerRights
-        /// The rights are those of a state with everything up to here.
+        /// The rights reflect all log entries up to this index.
         let appliedIndex: UInt64
     }
 
     private let directory: IdentityDirectory
-    private let known = SharedCache<ObjectIdentifier, Known>(countMax: countMax)
+    private let entries = SharedCache<ObjectIdentifier, CachedRights>(countMax: countMax)
 
     package init(_ directory: IdentityDirectory) { self.directory = directory }
 
-    /// Without a look at the caller's account.
+    /// Returns cached rights that are current as of `index`, without reading the caller's account.
     ///
     /// - Parameter index: ``Applier/accountIndex``.
     func rights(of principal: Principal, through index: UInt64) -> CallerRights? {
-        known.value(for: ObjectIdentifier(principal)) { $0.appliedIndex >= index }?.rights
+        entries.value(for: ObjectIdentifier(principal)) { $0.appliedIndex >= index }?.rights
     }
 
-    /// - Parameter lender: See ``IdentityDirectory/lender(to:)``.
-    /// - Returns: Nil for a caller who is gone, or whose key does not count any more, be it that with which its session was opened.
+    /// - Parameter sourceAccount: See ``IdentityDirectory/sourceAccount(of:)``.
+    /// - Returns: Nil if the caller no longer exists, or if its access key, or the key that opened its session, is no
+    ///   longer valid.
     package func rights(
-        of principal: Principal, in account: IdentityDirectory.Account, lender: IdentityDirectory.Account?
+        of principal: Principal, in account: IdentityDirectory.Account, sourceAccount: IdentityDirectory.Account?
     ) throws(APIError) -> CallerRights? {
         let id = ObjectIdentifier(principal)
-        let appliedIndex = min(account.appliedIndex, lender?.appliedIndex ?? .max)
-        if let same = known.value(for: id, where: { $0.rights.basis == account.basis && $0.rights.lenderBasis == lender?.basis }) {
-            if same.appliedIndex < appliedIndex {
-                known.insert(Known(principal: principal, rights: same.rights, appliedIndex: appliedIndex), for: id)
+        let appliedIndex = min(account.appliedIndex, sourceAccount?.appliedIndex ?? .max)
+        if let cached = entries.value(for: id, where: { $0.rights.basis == account.basis && $0.rights.sourceAccountBasis == sourceAccount?.basis }) {
+            if cached.appliedIndex < appliedIndex {
+                entries.insert(CachedRights(principal: principal, rights: cached.rights, appliedIndex: appliedIndex), for: id)
             }
-            return same.rights
+            return cached.rights
         }
         guard !account.identities.isDisabled else { return nil }
-        if let key = principal.longTermKey, try !directory.isActive(key, in: lender ?? account) { return nil }
+        if let key = principal.longTermKey, try !directory.isActive(key, in: sourceAccount ?? account) { return nil }
         var person: SignedInPerson?
         if let signIn = principal.session?.signIn {
             person = try directory.person(behind: signIn)
-            guard person != nil, !(lender ?? account).identities.isDisabled else { return nil }
+            guard person != nil, !(sourceAccount ?? account).identities.isDisabled else { return nil }
         }
         if try directory.hasSignedOut(principal) { return nil }
-        guard let rights = CallerRights(principal, in: account, lenderBasis: lender?.basis, person: person) else { return nil }
-        known.insert(Known(principal: principal, rights: rights, appliedIndex: appliedIndex), for: id)
+        guard let rights = CallerRights(principal, in: account, sourceAccountBasis: sourceAccount?.basis, person: person) else { return nil }
+        entries.insert(CachedRights(principal: principal, rights: rights, appliedIndex: appliedIndex), for: id)
         return rights
     }
 }
 
 extension CallerRights {
-    /// - Returns: Nil for a caller who is gone, or who has a policy without a meaning.
+    /// - Returns: Nil if the caller no longer exists, or has a policy that cannot be evaluated.
     package convenience init?(
-        _ principal: Principal, in account: IdentityDirectory.Account, lenderBasis: AccessBasis? = nil, person: SignedInPerson? = nil
+        _ principal: Principal, in account: IdentityDirectory.Account, sourceAccountBasis: AccessBasis? = nil, person: SignedInPerson? = nil
     ) {
         let identities = account.identities
         guard let policies = Self.policies(of: principal, identities) else { return nil }
         var tags: [String: String] = [:]
         for tag in principal.identityID.map(identities.tags(ofPrincipal:)) ?? [] { tags[tag.key.lowercased()] = tag.value }
         for tag in principal.session?.tags ?? [] { tags[tag.key.lowercased()] = tag.value }
-        // A session has the name that its user or role had when it began.
+        // A session keeps the name that its user or role had when it began, so look up the current ARN.
         let arn = principal.isFederated ? principal.arn : principal.identityID.flatMap(identities.principalARN) ?? principal.arn
         self.init(
             caller: Caller(principal, arn: arn, partition: identities.partition), policies: policies, tags: tags, arn: arn, basis: account.basis,
-            lenderBasis: lenderBasis, person: person)
+            sourceAccountBasis: sourceAccountBasis, person: person)
     }
 
     private static func policies(of principal: Principal, _ identities: AccountIdentities) -> CallerPolicies? {
         switch principal.kind {
         case .root: return CallerPolicies.none
-        // An operation that takes unsigned calls decides by itself who may call it.
+        // An operation that accepts unsigned calls does its own authorization.
         case .anonymous: return nil
         case .user(let user): return identities.policies(ofUser: user.id)
         case .session(let session):
@@ -110,7 +114,7 @@ extension CallerRights {
                 case .role(let id, _): identities.policies(ofRole: id)
                 case .user(let user), .federatedUser(of: let user?): identities.policies(ofUser: user.id)
                 case .root: CallerPolicies.none
-                // The root may do everything, so the session's own policies alone decide.
+                // The root may do everything, so only the session policies restrict its federated users.
                 case .federatedUser(of: nil):
                     identities.policy(ofARN: "arn:\(identities.partition):iam::aws:policy/AdministratorAccess").map {
                         CallerPolicies(identity: PolicySet([$0]))
@@ -123,7 +127,7 @@ extension CallerRights {
         }
     }
 
-    /// - Returns: Nil if one of them is gone or has no meaning: it might have denied something.
+    /// - Returns: Nil if any session policy is missing or invalid, since that policy might have denied something.
     private static func sessionPolicies(_ session: Session, _ identities: AccountIdentities) -> [Policy]? {
         var policies: [Policy] = []
         if let document = session.policy {
@@ -139,12 +143,12 @@ extension CallerRights {
 }
 
 extension Session {
-    /// Whether it has no right but those that its own policies give.
+    /// Whether this is a federated user's session, which has only the permissions that its session policies grant.
     fileprivate var isFederated: Bool { if case .federatedUser = source { true } else { false } }
 }
 
 extension Principal {
-    /// Unique id of the user or role behind the caller.
+    /// The unique ID of the caller's user or role.
     fileprivate var identityID: String? {
         switch kind {
         case .root, .anonymous: nil
@@ -164,7 +168,7 @@ extension Principal {
 }
 
 extension Caller {
-    /// - Parameter arn: Of a user, as it is now.
+    /// - Parameter arn: The current ARN, if the caller is a user.
     fileprivate init(_ principal: Principal, arn: String, partition: String) {
         self =
             switch principal.kind {

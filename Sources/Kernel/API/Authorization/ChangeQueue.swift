@@ -3,37 +3,40 @@ internal import NIOCore
 package import State
 internal import Synchronization
 
-/// Lets the calls of services whose writes are ``Service/Writes/inTurn`` go one at a time for each account on this node.
+/// Serializes, per account and on this node, the write calls of services that use ``Service/WriteMode/serialized``.
 ///
-/// Each such change is written only if the account is as its proposer saw it (``ChangeIdentities``), so of several that are proposed together all
-/// but one are refused. Here a call is decided when its turn has come, rights included, and takes one entry of the log.
+/// Such a change is applied only if the account is still as its proposer saw it (``ChangeIdentities``), so of several
+/// concurrent proposals all but one are rejected. With this queue, a call is authorized and evaluated only when its
+/// turn comes, and takes one log entry.
 ///
-/// Changes through different nodes still collide. Then the loser backs off for a random time, and the winner does the same after a burst, so that
-/// the nodes alternate. All this only saves work: `apply` alone decides what is written. Safe from any thread.
+/// Changes through different nodes still conflict. The loser then backs off for a random time, and the winner does the
+/// same after a burst, so that the nodes alternate. All this is only an optimization: `apply` alone decides what is
+/// written. Thread-safe.
 package final class ChangeQueue: Sendable {
-    /// How long a call may wait for its turn: as long as a write waits for the log.
-    private static let waitMax = TimeAmount.seconds(15)
-    /// After so many changes in a row a node pauses, if another one has lost against it.
+    /// How long a call may wait for its turn. Matches the timeout of a write to the log.
+    private static let queueTimeout = TimeAmount.seconds(15)
+    /// After this many consecutive changes a node backs off, if another node's change has lost a conflict meanwhile.
     private static let burstCount = 8
-    /// The longest random pause, in round trips through the log, and in time.
-    private static let pauseRoundTripsMax: Int64 = 12
-    private static let pauseMax = TimeAmount.milliseconds(500)
+    /// The upper bounds of the random backoff: in log round trips, and in absolute time.
+    private static let backoffRoundTripsMax: Int64 = 12
+    private static let backoffMax = TimeAmount.milliseconds(500)
 
     /// The queue of one account.
     private struct Queue {
         var isBusy = false
-        /// Callers alternate, so that one who sends many calls does not delay the call that revokes its key.
+        /// Callers are served round-robin, so that a flood from one caller does not delay the call that revokes its
+        /// key.
         var waiting: [(caller: String, turns: ArraySlice<EventLoopPromise<Void>>)] = []
-        /// No turn begins before then.
+        /// No turn begins before this time.
         var resumeAt = NIODeadline.distantPast
-        /// What the last change took through the log.
+        /// How long the last change took to go through the log.
         var roundTrip = TimeAmount.zero
         var burstCount = 0
-        /// Those that this node has made way for.
+        /// The conflict counts that this node has already backed off for.
         var conflicts = AccountJournal.Conflicts()
 
-        var randomPause: TimeAmount {
-            min(.nanoseconds(Int64.random(in: 0...roundTrip.nanoseconds * ChangeQueue.pauseRoundTripsMax)), ChangeQueue.pauseMax)
+        var randomBackoff: TimeAmount {
+            min(.nanoseconds(Int64.random(in: 0...roundTrip.nanoseconds * ChangeQueue.backoffRoundTripsMax)), ChangeQueue.backoffMax)
         }
 
         mutating func takeNext() -> EventLoopPromise<Void>? {
@@ -50,12 +53,12 @@ package final class ChangeQueue: Sendable {
 
     init(journal: AccountJournal) { self.journal = journal }
 
-    /// Runs `body` when no other change by a caller of the same account is under way here.
+    /// Runs `body` once no other change from the same account is in progress on this node.
     func inTurn<Value: Sendable>(
         _ call: Call, _ body: @escaping @Sendable (Call) throws(APIError) -> Reply<Value>
     ) throws(APIError) -> Reply<Value> {
-        let deadline = NIODeadline.now() + Self.waitMax
-        // Calls pass the read barrier together, before they queue.
+        let deadline = NIODeadline.now() + Self.queueTimeout
+        // Calls pass the read barrier before they queue, so that they can share one barrier.
         return try call.current().flatMap { call throws(APIError) in
             try self.beginTurn(call).flatMap { _ throws(APIError) in
                 try Reply<Value>.result { () throws(APIError) in
@@ -69,7 +72,7 @@ package final class ChangeQueue: Sendable {
         }
     }
 
-    /// Proposes a change in the call's turn. If it collides with another, the outcome comes when it is time to retry.
+    /// Proposes a change during the call's turn. After a conflict, the outcome is delayed until it is time to retry.
     package func propose(_ command: Command, in owner: AccountID? = nil, _ call: Call) -> Reply<Outcome> {
         let start = NIODeadline.now()
         return call.state.propose(command, in: owner).flatMap { (outcome: Outcome) throws(Never) -> Reply<Outcome> in
@@ -81,7 +84,7 @@ package final class ChangeQueue: Sendable {
                     return nil
                 }
                 (queue.burstCount, queue.conflicts) = (0, conflicts)
-                return queue.randomPause
+                return queue.randomBackoff
             }
             guard let pause else { return .now(outcome) }
             return .later(call.eventLoop.scheduleTask(in: pause) { outcome }.futureResult)
@@ -96,8 +99,8 @@ package final class ChangeQueue: Sendable {
                 return queue.resumeAt <= .now() ? .now(()) : .later(eventLoop.scheduleTask(deadline: queue.resumeAt) {}.futureResult)
             }
             let turn = eventLoop.makePromise(of: Void.self)
-            if let place = queue.waiting.firstIndex(where: { $0.caller == caller }) {
-                queue.waiting[place].turns.append(turn)
+            if let index = queue.waiting.firstIndex(where: { $0.caller == caller }) {
+                queue.waiting[index].turns.append(turn)
             } else {
                 queue.waiting.append((caller, [turn]))
             }
@@ -109,11 +112,12 @@ package final class ChangeQueue: Sendable {
         let conflicts = journal.conflicts(in: account)
         let (next, resumeAt) = update(account) { queue -> (EventLoopPromise<Void>?, NIODeadline) in
             var pause = TimeAmount.zero
-            // An optimistic write that lost against a change is retried at once, and would lose against the next one, too.
-            if conflicts.writeCount != queue.conflicts.writeCount { pause = min(queue.roundTrip * 2, Self.pauseMax) }
+            // An optimistic write that lost to a change is retried immediately. Without a pause it would lose to the
+            // next change too.
+            if conflicts.writeCount != queue.conflicts.writeCount { pause = min(queue.roundTrip * 2, Self.backoffMax) }
             queue.conflicts.writeCount = conflicts.writeCount
             if queue.burstCount >= Self.burstCount {
-                if conflicts.changeCount != queue.conflicts.changeCount { pause = max(pause, queue.randomPause) }
+                if conflicts.changeCount != queue.conflicts.changeCount { pause = max(pause, queue.randomBackoff) }
                 (queue.burstCount, queue.conflicts) = (0, conflicts)
             }
             queue.resumeAt = .now() + pause
@@ -121,7 +125,7 @@ package final class ChangeQueue: Sendable {
             queue.isBusy = next != nil
             return (next, queue.resumeAt)
         }
-        // Scheduled even without a pause: else calls that are refused at once would run inside each other.
+        // Always schedule, even without a pause. Otherwise calls that are refused immediately would nest on the stack.
         next?.futureResult.eventLoop.scheduleTask(deadline: resumeAt) {}.futureResult.cascade(to: next)
     }
 
@@ -131,10 +135,10 @@ package final class ChangeQueue: Sendable {
 }
 
 extension Services {
-    /// Authorizes a call and carries it out; in its turn, if its service wants that.
+    /// Authorizes and runs a call, through the ``ChangeQueue`` if its service serializes writes.
     func perform(_ task: PreparedCall, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         let endpoint = call.endpoint
-        guard !endpoint.operation.isReadOnly, endpoint.service.writes == .inTurn else {
+        guard !endpoint.operation.isReadOnly, endpoint.service.writes == .serialized else {
             return try authorizer.perform(task, call)
         }
         return try changes.inTurn(call) { [authorizer] call throws(APIError) in try authorizer.perform(task, call) }

@@ -2,12 +2,13 @@ internal import Identities
 package import Policies
 internal import State
 
-/// Resource policies are stored with the unique ids of the users and roles that they name, and shown with their ARNs.
+/// Resource policies store users and roles by unique ID, and display them by ARN. These methods convert between the
+/// two.
 extension IdentityDirectory {
-    /// The unique id of a user or role, by its ARN.
+    /// Returns the unique ID of the user or role with this ARN.
     ///
-    /// - Returns: Nil for principals that have none, such as accounts and sessions.
-    /// - Throws: MalformedPolicyDocumentException for one that is not there.
+    /// - Returns: Nil for principals that have no unique ID, such as accounts and sessions.
+    /// - Throws: MalformedPolicyDocumentException if the principal does not exist.
     package func id(ofPrincipal name: String) throws(APIError) -> String? {
         let fields = name.split(separator: ":", omittingEmptySubsequences: false)
         guard let owner = AccountID(fields.count > 4 ? String(fields[4]) : name) else { return nil }
@@ -17,9 +18,9 @@ extension IdentityDirectory {
         }
     }
 
-    /// The ARN of a user or role of any account, by its unique id.
+    /// Returns the ARN of the user or role with this unique ID, in any account.
     ///
-    /// - Returns: Nil for one that is gone, and for every other name of a principal.
+    /// - Returns: Nil if the user or role no longer exists, or if `id` is another kind of principal name.
     package func arn(ofPrincipal id: String) throws(APIError) -> String? {
         guard id.hasPrefix("A") else { return nil }
         for account in try accountIDs() {

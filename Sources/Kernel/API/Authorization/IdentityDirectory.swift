@@ -5,22 +5,24 @@ package import State
 internal import Synchronization
 internal import Threads
 
-/// The users, groups, roles and policies of each account, as this node's state has them: read once, and again only where they changed.
+/// Caches the users, groups, roles and policies of each account from this node's state. An account is loaded once, then
+/// updated incrementally.
 ///
-/// Safe from any thread.
+/// Thread-safe.
 package final class IdentityDirectory: Sendable {
-    /// An account, and the revision that a decision by it names. A class, so that handing it on copies one reference.
+    /// An account's identities, and the revision that authorization decisions based on them refer to. It is a class so
+    /// that passing it around copies only one reference.
     package final class Account: Sendable {
         package let identities: AccountIdentities
         package let basis: AccessBasis
-        /// Everything up to here is in it.
+        /// The identities reflect all log entries up to this index.
         let appliedIndex: UInt64
 
         fileprivate init(identities: AccountIdentities, basis: AccessBasis, appliedIndex: UInt64) {
             (self.identities, self.basis, self.appliedIndex) = (identities, basis, appliedIndex)
         }
 
-        /// The command that writes what was changed in a copy of ``identities``.
+        /// Returns the command that writes the changes made in a copy of ``identities``.
         package func change(to changed: AccountIdentities) -> ChangeIdentities {
             var changed = changed
             let revocation: Revocation? =
@@ -47,27 +49,29 @@ package final class IdentityDirectory: Sendable {
         self.applier = applier
     }
 
-    /// The account as it is now; nil if there is none.
+    /// Returns the account's current state, or nil if the account does not exist.
     ///
-    /// A change that was applied a moment ago may wait for the next commit of the state: see ``isCurrent(_:)``.
+    /// A change that was just applied may be invisible until the state's next commit; see ``isCurrent(_:)``.
     package func account(_ id: AccountID) throws -> Account? {
         let known = accounts.withLock { $0[id] }
         if let known, isCurrent(known) { return known }
         guard let account = try known.flatMap({ try updated($0) }) ?? loaded(id) else { return nil }
         accounts.withLock { accounts in
-            // Somebody may have read a newer state meanwhile.
+            // Another thread may have cached a newer state meanwhile.
             if (accounts[id]?.appliedIndex ?? 0) < account.appliedIndex { accounts[id] = account }
         }
         return account
     }
 
-    /// - Returns: Nil if the node does not know any more which rows have changed.
+    /// Applies the rows that changed since `known` was read.
+    ///
+    /// - Returns: Nil if the node no longer knows which rows have changed.
     private func updated(_ known: Account) throws -> Account? {
         let id = known.basis.account
         guard let changes = try store.identityChanges(of: id, after: known.basis.revision) else { return nil }
         var identities = known.identities
         for row in changes.rows {
-            if let content = row.content { try identities.load(key: row.key, content: content) } else { identities.forget(key: row.key) }
+            if let content = row.content { try identities.load(key: row.key, content: content) } else { identities.unload(key: row.key) }
         }
         return Account(identities: identities, basis: AccessBasis(account: id, revision: changes.revision), appliedIndex: changes.appliedIndex)
     }
@@ -79,9 +83,9 @@ package final class IdentityDirectory: Sendable {
         return Account(identities: identities, basis: AccessBasis(account: id, revision: rows.revision), appliedIndex: rows.appliedIndex)
     }
 
-    /// The same as ``account(_:)``, for a decision.
+    /// Like ``account(_:)``, but throws an API error, for use during a call.
     ///
-    /// - Throws: ServiceUnavailableException when the state cannot be read.
+    /// - Throws: ``APIError/internalFailure`` if the state cannot be read.
     package func current(_ id: AccountID) throws(APIError) -> Account? {
         do { return try account(id) } catch { throw .internalFailure }
     }
@@ -91,20 +95,21 @@ package final class IdentityDirectory: Sendable {
         do { return try store.accounts() } catch { throw .internalFailure }
     }
 
-    /// Whether nothing has been applied since that would decide otherwise.
+    /// Whether `account` reflects every applied account change that could affect authorization.
     package func isCurrent(_ account: Account) -> Bool { account.appliedIndex >= applier.accountIndex }
 
-    // MARK: Keys of callers
+    // MARK: Caller credentials
 
-    /// The account of the key or sign-in with which a caller's session was opened, if it is another than the caller's.
-    package func lender(to principal: Principal) throws(APIError) -> Account? {
+    /// Returns the source account: the account of the access key or sign-in that opened the caller's session. Returns
+    /// nil if that is the caller's own account, or if the caller has no session.
+    package func sourceAccount(of principal: Principal) throws(APIError) -> Account? {
         guard let session = principal.session, let account = session.key?.account ?? session.signIn?.account, account != principal.account,
             let id = AccountID(account)
         else { return nil }
         return try current(id)
     }
 
-    /// Whether calls count behind which that long-term key stands, of a user or of the root.
+    /// Whether a long-term access key, of a user or of the root, is active in an enabled account.
     func isActive(_ key: Session.LongTermKey, in account: Account) throws(APIError) -> Bool {
         guard !account.identities.isDisabled else { return false }
         if let key = account.identities.signingKey(key.id) { return key.isActive }
@@ -114,24 +119,24 @@ package final class IdentityDirectory: Sendable {
         } catch { throw .internalFailure }
     }
 
-    /// - Returns: Nil for a sign-in that has ended.
+    /// - Returns: Nil if the sign-in has ended.
     func person(behind signIn: Session.SignIn) throws(APIError) -> SignedInPerson? {
         do { return try signIns?.person(behind: signIn) } catch { throw .internalFailure }
     }
 
     func hasSignedOut(_ principal: Principal) throws(APIError) -> Bool {
-        guard principal.session?.isOfConsole == true else { return false }
+        guard principal.session?.isConsoleSession == true else { return false }
         do { return try signIns?.isRevoked(consoleSession: principal) == true } catch { throw .internalFailure }
     }
 
-    // MARK: Keys of identity providers
+    // MARK: Identity provider keys
 
-    /// Most sets that are kept read; when there are more, all are dropped.
+    /// The maximum number of cached key sets. Exceeding it clears the cache.
     private static let keySetCountMax = 64
 
-    /// Read once, for strangers may ask for it.
+    /// Parses a key set. The result is cached, since unauthenticated requests can trigger this.
     ///
-    /// - Returns: Nil for what is no key set.
+    /// - Returns: Nil if `text` is not a valid key set.
     package func keySet(_ text: String) -> JSONWebKeySet? {
         if let known = keySets.withLock({ $0[text] }) { return known }
         guard let keySet = try? JSONWebKeySet(text) else { return nil }
@@ -142,14 +147,14 @@ package final class IdentityDirectory: Sendable {
         return keySet
     }
 
-    // MARK: Policies of resources
+    // MARK: Resource policies
 
-    /// Most that are kept compiled; when there are more, all are dropped.
+    /// The maximum number of cached compiled policies. Exceeding it clears the cache.
     private static let policyCountMax = 1_024
 
-    /// A stored resource policy, compiled once.
+    /// Compiles a stored resource policy, and caches the result.
     ///
-    /// - Returns: Nil for a document that an earlier release took and that has no meaning. It grants nothing.
+    /// - Returns: Nil for an invalid document that an earlier release accepted. Such a policy grants nothing.
     package func resourcePolicy(_ document: String) -> Policy? {
         if let known = policies.value(for: document) { return known }
         let policy = try? Policy(stored: document, for: .resource)

@@ -1,12 +1,12 @@
 package import Policies
 
 extension Policy {
-    /// Whether a service may do something to what this policy hangs on.
+    /// Whether this resource policy allows an AWS service principal to perform `action` on the resource `arn`.
     ///
     /// - Parameters:
-    ///   - source: The ARN of what it acts for.
-    ///   - more: What else is known of the request.
-    package func lets(_ service: String, _ action: String, on arn: String, for source: String, more: RequestContext = { _ in nil }) -> Bool {
+    ///   - source: The ARN of the resource on whose behalf the service acts (`aws:SourceArn`).
+    ///   - context: Supplies the request's other condition keys.
+    package func allowsService(_ service: String, _ action: String, on arn: String, for source: String, context: RequestContext = { _ in nil }) -> Bool {
         guard let resource = ResourceName(arn: arn) else { return false }
         let request = AccessRequest(caller: .service(service), action: Action(action), resource: resource)
         return CallerPolicies.none.decide(request, resourcePolicy: self) { key in
@@ -16,7 +16,7 @@ extension Policy {
             case .known(.principalIsAWSService): .flag(true)
             case .known(.principalServiceName): .text(service)
             case .known(.principalServiceNames): .texts([service])
-            default: more(key)
+            default: context(key)
             }
         }.isAllowed
     }

@@ -4,11 +4,11 @@ internal import NIOCore
 package import Policies
 package import State
 
-/// Whose request it is, and how it comes: a call, or one that somebody only asks about.
+/// The caller and network origin of a request: either a real call, or a hypothetical one that is only evaluated.
 package protocol RequestOrigin {
     var principal: Principal { get }
     var now: Timestamp { get }
-    /// That of the cluster.
+    /// The cluster's region.
     var region: String { get }
     var sourceAddress: String? { get }
     var userAgent: String? { get }
@@ -20,13 +20,13 @@ extension Call: RequestOrigin {
     package var sourceAddress: String? { source?.addressText }
 }
 
-/// Answers what policies ask about a request (iam.md section 6), each thing when it is asked for.
+/// Supplies a request's condition key values to policy evaluation (iam.md section 6). Each value is computed on demand.
 package struct RequestFacts<Origin: RequestOrigin> {
     package let call: Origin
     package let rights: CallerRights
-    /// Of what the call touches, if its capability has any.
+    /// The attributes of the call's resource, if its capability provides any.
     let resource: (any ResourceAttributes)?
-    /// What the operation knows of its own input.
+    /// The condition keys that the operation derives from its input.
     let input: ConditionValues
 
     package init(call: Origin, rights: CallerRights, resource: (any ResourceAttributes)?, input: @escaping ConditionValues) {
@@ -70,20 +70,21 @@ package struct RequestFacts<Origin: RequestOrigin> {
 }
 
 extension ConditionKey {
-    /// Whether it asks for one of the two claims that a session keeps of its token.
+    /// Whether this key refers to `sub` or `aud`, the two claims that a session keeps from its web identity token.
     package var isKeptInSessions: Bool { if case .other(let name) = self { name.hasSuffix(":sub") || name.hasSuffix(":aud") } else { false } }
 }
 
 extension Session.WebIdentity {
-    /// `<issuer>:sub` and `<issuer>:aud`, which policies may ask for from the taking of the role on.
+    /// Returns the value of `<issuer>:sub` or `<issuer>:aud`, which policies can use from the moment that the role is
+    /// assumed.
     func value(_ key: ConditionKey) -> ContextValue? {
-        // Most keys are those of services, and are not worth reading the provider's ARN for.
+        // Most keys are service-specific, so rule those out before parsing the provider's ARN.
         guard key.isKeptInSessions, let claim = claim(askedBy: key) else { return nil }
         return claim == "sub" ? .text(subject) : claim == "aud" ? .text(audience) : nil
     }
 
     /// See ``Policies/Issuer/claim(askedBy:)``.
-    package func claim(askedBy key: ConditionKey) -> String? { Issuer(provider: provider)?.claim(askedBy: key) }
+    package func claim(askedBy key: ConditionKey) -> String? { Issuer(provider: provider)?.claim(referencedBy: key) }
 }
 
 extension ContextValue {
@@ -107,7 +108,7 @@ extension Principal {
         }
     }
 
-    /// Users alone have `aws:username`, also in their sessions.
+    /// Only IAM users and their own sessions have `aws:username`.
     fileprivate var isUser: Bool {
         switch kind {
         case .root, .anonymous: return false

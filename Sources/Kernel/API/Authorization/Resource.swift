@@ -3,87 +3,96 @@ package import AuditRecords
 package import Policies
 package import State
 
-/// What a call touches, as policies see it.
+/// The target of a call, as policies see it.
 package enum Resource: Sendable {
-    /// `*`: nothing in particular.
+    /// `*`: no specific resource.
     case any
-    /// A user, a role or anything else that is known by its ARN alone, and what AWS's refusals call it.
+    /// A user, a role or another resource that is identified only by its ARN. `displayName` is its name in AWS's
+    /// access-denied messages.
     case identity(arn: String, shown: String)
-    /// An identity under another name or path, by its ARN of now. Nil for what stays.
+    /// An identity under a new name or path. `arn` is its current ARN; a nil `name` or `path` stays unchanged.
     case renamed(arn: String, name: String?, path: String?)
-    /// Something that a capability keeps, such as a secret or a key.
+    /// A resource that a capability manages, such as a secret or a key.
     case other(any CapabilityResource)
 
-    /// The capability's resource, if it is of that final class.
+    /// Returns the capability's resource if it is exactly of the final class `kind`.
     package func `as`<Kind: CapabilityResource>(_ kind: Kind.Type) -> Kind? {
         guard case .other(let resource) = self, ObjectIdentifier(type(of: resource)) == ObjectIdentifier(kind) else { return nil }
         return unsafeDowncast(resource, to: kind)
     }
 }
 
-/// What the ``Authorizer`` and the audit trail must know of a kind of resource. A class, so that handing it on copies one reference.
+/// What the ``Authorizer`` and the audit trail need from a kind of resource. Conformers are classes, so that passing
+/// one around copies only one reference.
 package protocol CapabilityResource: AnyObject, Sendable {
-    /// Whether a policy may keep the root of the caller's account from this. If not, the root's calls are carried out without a decision.
-    func limitsRoot(_ call: Call) -> Bool
+    /// Whether a policy could deny the root of the caller's account access to this resource. If not, the root's calls
+    /// skip policy evaluation.
+    func canRestrictRoot(_ call: Call) -> Bool
 
-    /// Looks the resource up and ends in ``Claim/require(of:_:)``. Called behind the read barrier, and again when rights have changed meanwhile.
+    /// Looks up the resource, then calls ``AccessRequirement/require(of:_:)``. Called after the read barrier, and again
+    /// if permissions change during the call.
     ///
-    /// - Returns: The call, with what was found as its ``Call/resource``, and with whatever else its permit must name.
-    /// - Throws: The refusal, in words that do not tell a stranger whether the resource exists.
-    func authorize(_ claim: Claim, _ rights: CallerRights, _ call: Call) throws(APIError) -> Reply<Call>
+    /// - Returns: The call, with the resolved resource as its ``Call/resource``, and with anything else that
+    ///   authorization depended on added to its permit.
+    /// - Throws: The refusal, worded so that an unauthorized caller cannot tell whether the resource exists.
+    func authorize(_ requirement: AccessRequirement, _ rights: CallerRights, _ call: Call) throws(APIError) -> Reply<Call>
 
-    /// Its ARN, its policy, its tags and its condition keys.
+    /// Returns the resource's ARN, policy, tags and condition keys.
     ///
     /// - Parameter input: See ``Operation/condition(_:of:)``.
     func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError) -> ResourceDescription
 
-    /// Whether the caller may do this whatever the policies say, so that a policy which denies everything can still be replaced.
+    /// Whether the caller may perform this action regardless of policies, so that a policy which denies everything can
+    /// still be replaced.
     func isLockoutExemption(_ action: Action, of principal: Principal, _ name: ResourceName) -> Bool
 
-    /// Whether the error shows that what ``authorize(_:_:_:)`` found is gone. The call has done nothing then, and is decided anew.
+    /// Whether the error shows that the resource found by ``authorize(_:_:_:)`` no longer exists. If so, the call had
+    /// no effect and is authorized again.
     func isOutdated(by error: APIError) -> Bool
 
-    /// Names the resource in the record of a call that has ended.
+    /// Adds the resource to the audit record of a finished call.
     ///
-    /// - Parameter store: Nil if the call was refused: its caller may look the record up, and must not learn from it what exists.
+    /// - Parameter store: Nil if the call was refused. The caller may be able to read the record, and must not learn
+    ///   from it which resources exist.
     func record(in fields: inout AuditFields, scope: ARNScope, lookingInto store: StateStore?)
 }
 
-/// Answers what policies ask. Nil for a key that the request does not have.
+/// Returns the value of a policy condition key, or nil if the request does not have that key.
 package typealias ConditionValues = (ConditionKey) -> ContextValue?
 
-/// What policies may ask about a resource: its tags, its account, and the condition keys of its kind.
+/// A resource's condition key values: its tags, its account, and the keys specific to its type.
 package protocol ResourceAttributes: AnyObject {
     func value(_ key: ConditionKey) -> ContextValue?
 }
 
 /// A resource, ready for an ``AccessCheck``.
 package struct ResourceDescription {
-    /// Nil if the caller's text makes no ARN.
+    /// Nil if the caller's input does not form a valid ARN.
     let name: ResourceName?
-    /// What refusals call the resource: AWS repeats what the caller wrote (iam.md 4.1).
-    let shown: String?
-    /// The resource's own policy.
+    /// The resource's name in access-denied messages. AWS echoes the caller's spelling (iam.md 4.1).
+    let displayName: String?
+    /// The resource-based policy.
     let policy: Policy?
     let facts: (any ResourceAttributes)?
-    /// The operation's input, with what the resource adds to it.
+    /// The condition keys from the operation's input, plus those that the resource adds.
     let conditions: ConditionValues
-    /// For a resource on which more than one policy has a say, such as a key with grants. It takes the place of `policy`, `facts` and `conditions`.
+    /// Custom evaluation for a resource that more than one policy governs, such as a key with grants. If set, it
+    /// replaces `policy`, `facts` and `conditions`.
     let decide: ((Action) throws(APIError) -> Decision)?
 
     package init(
-        name: ResourceName?, shown: String?, policy: Policy? = nil, facts: (any ResourceAttributes)? = nil, conditions: @escaping ConditionValues,
+        name: ResourceName?, displayName: String?, policy: Policy? = nil, facts: (any ResourceAttributes)? = nil, conditions: @escaping ConditionValues,
         decide: ((Action) throws(APIError) -> Decision)? = nil
     ) {
-        (self.name, self.shown, self.policy, self.facts, self.conditions, self.decide) = (name, shown, policy, facts, conditions, decide)
+        (self.name, self.displayName, self.policy, self.facts, self.conditions, self.decide) = (name, displayName, policy, facts, conditions, decide)
     }
 }
 
-/// Something that a caller must be allowed to do, beside the action that its call is named after.
-package struct Right: Sendable {
-    /// As policies name it: `secretsmanager:TagResource`.
+/// A permission that a caller needs in addition to the call's own action.
+package struct RequiredPermission: Sendable {
+    /// The action as written in policies, such as `secretsmanager:TagResource`.
     let action: String
-    /// Nil for what the call itself touches.
+    /// Nil means the call's own resource.
     let resource: Resource?
 
     package init(_ action: String) {
@@ -96,8 +105,8 @@ package struct Right: Sendable {
         self.resource = resource
     }
 
-    /// - Parameter arn: Of something else than the call touches.
-    /// - Returns: Nil if that is not given, or no ARN: then the operation has a word for it.
+    /// - Parameter arn: The ARN of a resource other than the call's own.
+    /// - Returns: Nil if `arn` is missing or malformed. The operation reports that error itself.
     package init?(_ action: String, on arn: String?) {
         guard let arn, ResourceName(arn: arn) != nil else { return nil }
         self.action = action

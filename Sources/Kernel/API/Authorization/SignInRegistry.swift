@@ -1,12 +1,13 @@
 package import Access
 
-/// The ``Component`` that knows which sign-ins go on. Without one, sessions that come from a sign-in are refused.
+/// The ``Component`` that tracks active sign-ins. If no capability provides it, sessions that originate from a sign-in
+/// are refused.
 ///
-/// Whoever ends a sign-in gives its account a new revision, so that no decision is remembered past that.
+/// Code that ends a sign-in must bump the revision of its account, which invalidates cached authorization decisions.
 package protocol SignInRegistry: Component {
-    /// As the last commit of the state has it; nil for a sign-in that has ended.
+    /// Returns the signed-in person as of the state's last commit, or nil if the sign-in has ended.
     func person(behind signIn: Session.SignIn) throws -> SignedInPerson?
 
-    /// Whether the caller, whose session stands in for an access key, has signed out.
+    /// Whether the caller has signed out of a console session, which stands in for an access key.
     func isRevoked(consoleSession caller: Principal) throws -> Bool
 }

@@ -1,17 +1,19 @@
 package import Policies
 package import State
 
-/// What the identity provider said about a person when they signed in. Policies of every kind can ask for it, also in derived sessions.
+/// The identity provider's claims about a person at sign-in. Every kind of policy can use them, including in derived
+/// sessions.
 package struct SignedInPerson: Sendable {
-    /// Every name that the provider sent, verified or not. They serve to find the person, and prove nothing.
+    /// Every name that the provider sent, verified or not. Use them only to search for the person, never as proof of
+    /// identity.
     package let names: [String]
     private let issuer: Issuer?
     private let claims: [String: ContextValue]
     private let secondFactorAt: Timestamp?
 
     /// - Parameters:
-    ///   - claims: By name, in lower case.
-    ///   - secondFactorAt: Nil without a second factor.
+    ///   - claims: Keyed by lowercase claim name.
+    ///   - secondFactorAt: Nil if the person used no second factor.
     package init(names: [String], issuer: String, claims: [String: ContextValue], secondFactorAt: Timestamp?) {
         (self.names, self.issuer, self.claims, self.secondFactorAt) = (names, Issuer(url: issuer), claims, secondFactorAt)
     }
@@ -20,7 +22,7 @@ package struct SignedInPerson: Sendable {
         switch key {
         case .known(.signIn): .flag(true)
         case .known(.multiFactorAuthAge): secondFactorAt.map { .text(String(max(0, now.millisecondsSince1970 - $0.millisecondsSince1970) / 1_000)) }
-        case .other: issuer?.claim(askedBy: key).flatMap { claims[$0] }
+        case .other: issuer?.claim(referencedBy: key).flatMap { claims[$0] }
         default: nil
         }
     }

@@ -1,9 +1,9 @@
 package import Telemetry
 
-/// Requests of clients, counted by service, operation and outcome, and how long they took. Safe from any thread.
+/// Counts client requests by service, operation and outcome, and records their latency. Thread-safe.
 package final class RequestCounters: Sendable {
     private let all: [(labels: [(String, String)], counts: RequestCounts)]
-    /// For what is no operation of ours.
+    /// Counts requests that match no known operation.
     let other: RequestCounts
 
     package init(services: [Service]) {
@@ -16,25 +16,25 @@ package final class RequestCounters: Sendable {
         all.first { $0.labels[0].1 == service.name && $0.labels[1].1 == operation.name }?.counts ?? other
     }
 
-    /// Every count. Those that are zero are there, too: Prometheus' `increase` sees a counter grow only from the first value that it was told.
+    /// All counters, including those at zero: Prometheus's `increase` only sees growth after a counter's first sample.
     package var requests: [(labels: [(String, String)], value: UInt64)] {
         all.flatMap { labels, counts in
             RequestCounts.Outcome.allCases.map { (labels + [("outcome", $0.label)], counts.count(of: $0)) }
         }
     }
 
-    /// Of each operation of a service, whatever the outcome.
+    /// Returns the number of calls to each operation of a service, regardless of outcome.
     package func calls(of service: Service) -> [(operation: String, count: UInt64)] {
         all.filter { $0.labels[0].1 == service.name }.map { ($0.labels[1].1, $0.counts.durations.reading.count) }
     }
 
-    /// How long requests took, for every operation.
+    /// The latency histogram of each operation.
     package var durations: [(labels: [(String, String)], reading: LatencyHistogram.Reading)] {
         all.map { (labels: $0.labels, reading: $0.counts.durations.reading) }
     }
 }
 
-/// Of one operation. One request costs three relaxed additions.
+/// The counters of one operation. Recording a request costs three relaxed atomic additions.
 final class RequestCounts: Sendable {
     enum Outcome: Int, CaseIterable {
         case ok, clientError, throttled, serverError
@@ -63,7 +63,7 @@ final class RequestCounts: Sendable {
 
     func count(of outcome: Outcome) -> UInt64 { counters[outcome.rawValue].value }
 
-    /// - Parameter nanoseconds: Nil for a request that only waited.
+    /// - Parameter nanoseconds: The request's latency; nil for a poll, whose time is spent waiting.
     func count(status: UInt16, error: String?, nanoseconds: UInt64?) {
         counters[Outcome(status: status, error: error).rawValue].add(1)
         if let nanoseconds { durations.record(nanoseconds: nanoseconds) }

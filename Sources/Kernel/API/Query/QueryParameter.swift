@@ -2,34 +2,35 @@ internal import JSON
 
 /// One parameter of a form. Its name is the path to a value in the operation's input: `Tags.member.1.Key` (`iam-api.md` 3.1).
 struct QueryParameter {
-    /// Steps of a path; what stands behind belongs to the last name. The longest that AWS defines has six.
-    private static let stepsMax = 10
+    /// The maximum number of path components; the remainder stays part of the last one. The longest path that AWS
+    /// defines has six.
+    private static let pathDepthMax = 10
 
     private var path: ArraySlice<Substring>
     private let value: String
 
     init(name: String, value: String) {
-        path = name.split(separator: ".", maxSplits: Self.stepsMax - 1, omittingEmptySubsequences: false)[...]
+        path = name.split(separator: ".", maxSplits: Self.pathDepthMax - 1, omittingEmptySubsequences: false)[...]
         self.value = value
     }
 
-    /// The structure that parameters are the leaves of.
+    /// Builds the nested object that has `parameters` as its leaves.
     static func object(_ parameters: [QueryParameter]) -> JSONValue {
         .object(groups(parameters).map { JSONMember(name: String($0.step), value: value(of: $0.rest)) })
     }
 
-    /// What parameters with the same beginning lead to. Of several values for one name the first counts.
+    /// Builds the value for parameters that share a path prefix. If a name occurs more than once, the first value wins.
     private static func value(of parameters: [QueryParameter]) -> JSONValue {
         let inner = parameters.filter { !$0.path.isEmpty }
         guard let first = inner.first else { return .string(parameters.first?.value ?? "") }
         guard first.path.first == "member" else { return object(inner) }
-        // Clients count the elements from 1; only the order matters here.
+        // Clients number list elements from 1, but only their order matters here.
         let elements = groups(groups(inner).first { $0.step == "member" }?.rest ?? []).compactMap { group in Int(group.step).map { ($0, group.rest) }
         }
         return .array(elements.sorted { $0.0 < $1.0 }.map { value(of: $0.1) })
     }
 
-    /// Parameters by the first step of their paths, in the order in which each comes first.
+    /// Groups parameters by their first path component, in order of first appearance.
     private static func groups(_ parameters: [QueryParameter]) -> [(step: Substring, rest: [QueryParameter])] {
         var groups: [(step: Substring, rest: [QueryParameter])] = []
         var positions: [Substring: Int] = [:]

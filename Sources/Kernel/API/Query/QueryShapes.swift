@@ -1,9 +1,9 @@
 package import JSON
 
-/// A whole number in a form, where every value is text.
+/// An integer in a form, where all values arrive as text.
 package struct QueryInteger: Shape {
     let range: ClosedRange<Int>
-    /// Whether the number stays out of validation texts: IAM shows none, STS does.
+    /// Whether validation messages omit the value. IAM omits it; STS shows it.
     let isSensitive: Bool
 
     package init(range: ClosedRange<Int>, isSensitive: Bool = true) { (self.range, self.isSensitive) = (range, isSensitive) }
@@ -38,7 +38,7 @@ package struct QueryBoolean: Shape {
     }
 }
 
-/// A list in a form. An empty one is sent as an empty text.
+/// A list in a form. An empty list is sent as an empty string.
 package struct QueryList<List: Shape>: Shape {
     let list: List
 

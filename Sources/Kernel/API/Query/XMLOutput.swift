@@ -1,28 +1,28 @@
 package import NIOCore
 
-/// What an operation of a service that speaks AWS's Query protocol answers.
+/// The output of an operation that uses AWS's Query protocol.
 package protocol XMLOutput: Sendable {
-    /// Whether the model has a shape for the output. Clients then want to see the result, even an empty one.
-    static var isResult: Bool { get }
+    /// Whether the model defines an output shape. If so, clients expect a result element, even an empty one.
+    static var hasResultElement: Bool { get }
     /// Writes the elements of the result.
     func write(to xml: inout XMLWriter)
 }
 
 extension XMLOutput {
-    package static var isResult: Bool { true }
+    package static var hasResultElement: Bool { true }
 }
 
-/// The answer of an operation that has no output shape.
+/// The output of an operation that has no output shape.
 package struct NoResult: XMLOutput {
-    package static let isResult = false
+    package static let hasResultElement = false
 
     package init() {}
 
     package func write(to xml: inout XMLWriter) {}
 }
 
-/// A long result that was written ahead, off the event loop.
-package struct WrittenXML: XMLOutput {
+/// A large result that was rendered in advance, off the event loop.
+package struct PrerenderedXML: XMLOutput {
     private var written = XMLWriter()
 
     package init(_ output: some XMLOutput) { output.write(to: &written) }
@@ -31,12 +31,13 @@ package struct WrittenXML: XMLOutput {
 }
 
 extension Operation where Output: XMLOutput {
-    /// The result in its two wrappers, without which clients find nothing, and the request's id (`iam-api.md` 3.2).
+    /// Wraps the output in the `Response` and `Result` elements that clients require, and adds the request ID
+    /// (`iam-api.md` 3.2).
     package static func encode(_ output: Output, _ call: Call) -> ByteBuffer {
         guard case .query(_, let namespace) = call.endpoint.service.format else { preconditionFailure("only the Query protocol answers in XML") }
         var xml = XMLWriter()
         xml.element("\(name)Response", namespace: namespace) {
-            if Output.isResult { $0.element("\(name)Result") { output.write(to: &$0) } }
+            if Output.hasResultElement { $0.element("\(name)Result") { output.write(to: &$0) } }
             $0.element("ResponseMetadata") { $0.element("RequestId", "\(call.requestID)") }
         }
         return xml.finish()

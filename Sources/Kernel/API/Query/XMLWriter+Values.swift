@@ -1,8 +1,8 @@
 internal import Encodings
 
-/// How AWS's Query protocol writes values that are no plain text (`iam-api.md` 3.2).
+/// The Query protocol's encodings for values other than plain text (`iam-api.md` 3.2).
 extension XMLWriter {
-    /// Nothing, if there is no value.
+    /// Writes nothing if `value` is nil.
     package mutating func element(_ name: String, _ value: String?) {
         if let value { element(name, value) as Void }
     }
@@ -11,17 +11,17 @@ extension XMLWriter {
 
     package mutating func element(_ name: String, _ value: Bool) { element(name, value ? "true" : "false") }
 
-    /// A time in whole seconds: `2026-10-14T07:06:50Z`.
+    /// Writes a time in whole seconds, such as `2026-10-14T07:06:50Z`.
     package mutating func element(_ name: String, secondsSince1970 seconds: Int64) {
         let time = CivilTime(secondsSince1970: seconds)
         let date = "\(time.date.year)-\(time.date.month.zeroPadded(to: 2))-\(time.date.day.zeroPadded(to: 2))"
         element(name, "\(date)T\(time.hour.zeroPadded(to: 2)):\(time.minute.zeroPadded(to: 2)):\(time.second.zeroPadded(to: 2))Z")
     }
 
-    /// A policy, which IAM sends percent-encoded (RFC 3986, section 2.1), blanks and plus signs too.
+    /// Writes a policy document. IAM percent-encodes these (RFC 3986, section 2.1), including spaces and plus signs.
     package mutating func element(_ name: String, document: String) { element(name, document.percentEncoded) }
 
-    /// A list, also if it is empty: clients look for it.
+    /// Writes a list. An empty list is written too, because clients expect the element.
     package mutating func list<Element>(_ name: String, _ elements: [Element], _ write: (Element, inout XMLWriter) -> Void) {
         element(name) { xml in
             for element in elements { xml.element("member") { write(element, &$0) } }

@@ -1,6 +1,6 @@
 internal import NIOCore
 
-/// Writes XML as AWS's Query protocol answers: elements and text, no attributes but a namespace.
+/// Writes XML for AWS Query protocol responses: elements and text, with no attributes except a namespace.
 package struct XMLWriter {
     private var text = ""
 
@@ -18,9 +18,10 @@ package struct XMLWriter {
 
     consuming func finish() -> ByteBuffer { ByteBuffer(string: text) }
 
-    /// What people wrote stays text. Characters that XML cannot hold (XML 1.0, section 2.2) are replaced, for no client could read the answer.
+    /// Escapes markup in user-supplied text. Characters that XML cannot represent (XML 1.0, section 2.2) are replaced,
+    /// because clients could not parse the response otherwise.
     private static func escaped(_ value: String) -> String {
-        // 0xEF begins U+FFFE and U+FFFF.
+        // 0xEF is the first UTF-8 byte of U+FFFE and U+FFFF.
         let isPlain = value.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x22 && $0 != 0x26 && $0 != 0x3C && $0 != 0x3E && $0 != 0xEF }
         if isPlain { return value }
         var result = ""
@@ -30,7 +31,7 @@ package struct XMLWriter {
             case "<": result += "&lt;"
             case ">": result += "&gt;"
             case "\"": result += "&quot;"
-            // A bare one is read as a line feed.
+            // Parsers would read an unescaped carriage return as a line feed.
             case "\r": result += "&#xD;"
             case "\t", "\n": result.unicodeScalars.append(scalar)
             case "\0"..<" ", "\u{FFFE}", "\u{FFFF}": result += "\u{FFFD}"

@@ -5,17 +5,18 @@ package import HTTPServer
 package import JSON
 package import NIOCore
 
-/// An operation of a service that speaks REST JSON: method and path name it, and its members stand in the path, the query and the body.
+/// An operation that uses REST JSON. The HTTP method and path select it, and its input members come from the path, the
+/// query string and the body.
 package protocol RESTOperation: Operation {
     static var route: RESTRoute { get }
 
-    /// The one member that may make a body longer than ``HTTPLimits/bodyBytesMax``; nil if it has none.
+    /// The one member that may make a body exceed ``HTTPLimits/bodyBytesMax``; nil if the operation has none.
     static var uploadedMember: (any UploadedMember.Type)? { get }
 
-    /// The members that are neither in the path nor in the query.
+    /// Parses the input members that are in neither the path nor the query string.
     static func members(of request: borrowing HTTPRequest, secretMembers: [String]) throws(APIError) -> [JSONMember]
 
-    /// - Parameter output: The JSON of its output.
+    /// - Parameter output: The operation's output, encoded as JSON.
     static func response(_ output: ByteBuffer) -> HTTPResponse
 }
 
@@ -24,14 +25,15 @@ extension RESTOperation {
 
     package static func members(of request: borrowing HTTPRequest, secretMembers: [String]) throws(APIError) -> [JSONMember] {
         guard request.bodyByteCount > 0 else { return [] }
-        return try request.withBody { body throws(APIError) in try WireFormat.rest.members(of: body, secretMembers: secretMembers) }
+        return try request.withBody { body throws(APIError) in try ServiceProtocol.rest.members(of: body, secretMembers: secretMembers) }
     }
 
     package static func response(_ output: ByteBuffer) -> HTTPResponse {
-        HTTPResponse(status: route.status, contentType: WireFormat.rest.contentType, body: route.status == 204 ? ByteBuffer() : output)
+        HTTPResponse(status: route.status, contentType: ServiceProtocol.rest.contentType, body: route.status == 204 ? ByteBuffer() : output)
     }
 
-    /// All members as one object. Of two with one name the first counts, so the body cannot name another thing than the path does.
+    /// Merges the path, query and body members into one object. The first of two members with the same name wins, so
+    /// the body cannot override the resource in the path.
     static func input(of request: borrowing HTTPRequest, body: [JSONMember]) -> JSONValue {
         let pairs = request.withBytes { QueryForm.pairs(in: $0.extracting(request.layout.query)) }
         let query = Dictionary(grouping: pairs, by: \.name).map { name, pairs in
@@ -41,21 +43,23 @@ extension RESTOperation {
     }
 }
 
-/// A member that stays where it lies in a long body, so that the caller's rights are decided by the other members before it is decoded.
+/// A large member that is left undecoded in the request body, so that the caller can first be authorized from the other
+/// members.
 package protocol UploadedMember: AnyObject, Sendable {
-    /// - Returns: With the member, the body in which it is empty.
+    /// - Returns: The large member, and a copy of the body in which that member is empty.
     static func split(_ upload: Upload) throws(APIError) -> (member: Self, others: SecretBytes)
 }
 
-extension WireFormat {
-    /// Those of a body that must be an object.
+extension ServiceProtocol {
+    /// Parses a body that must be an object, and returns its members.
     func members(of body: RawSpan, secretMembers: [String]) throws(APIError) -> [JSONMember] {
         guard case .object(let members) = try read(body, secretMembers: secretMembers) else { throw APIError(.serialization, nil) }
         return members
     }
 }
 
-/// `GET /2015-03-31/functions/{FunctionName}`, and the status of a success.
+/// An HTTP method and path template, such as `GET /2015-03-31/functions/{FunctionName}`, and the status code for
+/// success.
 package struct RESTRoute: Sendable {
     let method: String
     let status: UInt16
@@ -65,10 +69,10 @@ package struct RESTRoute: Sendable {
         (self.method, self.status, segments) = (method, status, path.split(separator: "/"))
     }
 
-    /// The path up to its first `{Name}`, without a slash at the end.
-    var fixedStart: String { segments.prefix { !$0.hasPrefix("{") }.map { "/" + $0 }.joined() }
+    /// The path up to its first `{Name}`, without a trailing slash.
+    var literalPrefix: String { segments.prefix { !$0.hasPrefix("{") }.map { "/" + $0 }.joined() }
 
-    /// - Returns: What stands in the place of each `{Name}`; nil for another path.
+    /// - Returns: The value of each `{Name}` placeholder, or nil if the path does not match.
     func members(in path: String) -> [JSONMember]? {
         let given = path.split(separator: "/")
         guard given.count == segments.count else { return nil }
@@ -85,6 +89,6 @@ package struct RESTRoute: Sendable {
 }
 
 extension Members {
-    /// The values of a parameter of the query.
+    /// Returns the values of a query string parameter.
     package mutating func query(_ name: String) -> [String] { optional("?" + name, StringListShape(element: StringShape())) ?? [] }
 }

@@ -2,7 +2,7 @@ internal import Access
 internal import AuditRecords
 internal import State
 
-/// What a record says of a call.
+/// Fills in the audit fields that describe an API call.
 extension AuditFields {
     init(_ operation: any Operation.Type, of service: Service) {
         self.init(operation.isRecordedAsRead ? .read : .write, operation.name, of: service.name)
@@ -23,7 +23,8 @@ extension AuditFields {
                 add(.role, "arn:\(scope.partition):iam::\(caller.account):role/\(role)")
             }
             add(.sessionStart, String(session.issuedAt))
-            // The caller names a derived session. A search for the person must find its records too.
+            // The caller chooses the name of a derived session. Add the person's name so that a search for that person
+            // still finds the record.
             if let person = session.signIn?.person, person != session.name { add(.callerName, person) }
             add(.sourceIdentity, session.signIn?.person ?? session.sourceIdentity)
             if session.signIn?.hasSecondFactor == true { add(.secondFactor, "true") }
@@ -45,7 +46,7 @@ extension AuditFields {
         add(.callerName, name)
     }
 
-    /// What the call was about, as far as the caller may know.
+    /// Adds the call's resource, revealing no more than the caller may know.
     ///
     /// - Parameter store: Nil if the call was refused.
     mutating func add(_ resource: Resource, in scope: ARNScope, lookingInto store: StateStore?) {
@@ -56,16 +57,17 @@ extension AuditFields {
         }
     }
 
-    mutating func add(_ error: APIError, in format: WireFormat) {
+    mutating func add(_ error: APIError, in format: ServiceProtocol) {
         let wire = if case .query = format { error.code.queryForm } else { error.code.wire }
         let outcome: AuditOutcome = wire.type.hasPrefix("AccessDenied") ? .denied : wire.status >= 500 ? .unknown : .failed
-        // Who may do nothing shall not fill the trail, and what is malformed may be anything, such as the wrong file.
+        // Drop large parameters, so that callers without permissions cannot fill the trail. Drop malformed ones too,
+        // since they may contain anything, such as the wrong file.
         if self[.parameters]?.utf8.count ?? 0 > 1_024 || ["Malformed", "Validation", "InvalidParameter"].contains(where: wire.type.hasPrefix) {
             self = without(.parameters)
         }
         add(.outcome, outcome.rawValue)
         add(.errorCode, outcome == .denied ? "AccessDenied" : wire.type)
-        // Other sentences may quote the input, and a caller may have put a value in the wrong place.
+        // Other error messages may quote the input, and the caller may have put a secret value in the wrong member.
         if outcome != .failed || error.code == .resourceNotFound { add(.errorMessage, error.message) }
     }
 }

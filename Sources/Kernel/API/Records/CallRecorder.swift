@@ -7,9 +7,9 @@ internal import State
 internal import Synchronization
 internal import Threads
 
-/// Makes the records of calls. Safe from any thread.
+/// Creates the audit records of API calls. Thread-safe.
 package final class CallRecorder: Sendable {
-    private struct Strangers {
+    private struct UnauthenticatedRequests {
         static let addressesMax = 16
 
         var errors: [String: Int] = [:]
@@ -20,28 +20,30 @@ package final class CallRecorder: Sendable {
 
     package let trail: Trail
     package let cluster: any ClusterTrails
-    private let strangers = Mutex(Strangers())
-    private let shares: Mutex<RefusalShares>
-    /// What each record of a caller says of that caller. The principal is held, so that no other one gets its address.
+    private let unauthenticated = Mutex(UnauthenticatedRequests())
+    private let quota: Mutex<RefusalAuditQuota>
+    /// Caches the audit fields that describe each caller. The principal is retained so that no other principal can
+    /// reuse its address, which is the cache key.
     private let callers = SharedCache<ObjectIdentifier, (principal: Principal, fields: AuditFields)>(countMax: 4_096)
     private let batchers = PerLoop<RecordBatcher>()
 
     package init(_ trail: Trail, keeping retention: Retention, cluster: any ClusterTrails) {
         (self.trail, self.cluster) = (trail, cluster)
-        shares = Mutex(RefusalShares(of: retention))
+        quota = Mutex(RefusalAuditQuota(of: retention))
     }
 
-    /// Calls beyond their share of the trail, since the process began.
-    package var countedCallCount: Int { shares.withLock { $0.countedTotal } }
+    /// The number of calls since process start that exceeded their ``RefusalAuditQuota``, and were counted instead of
+    /// recorded.
+    package var countedCallCount: Int { quota.withLock { $0.countedTotal } }
 
-    /// Who asks for what.
-    func begin(_ call: Call, _ request: borrowing HTTPRequest) -> OpenRecord {
+    /// Starts a call's audit record with the operation, the caller, and the caller's address and user agent.
+    func begin(_ call: Call, _ request: borrowing HTTPRequest) -> AuditRecordBuilder {
         var fields = AuditFields(capacity: 960)
         fields.add(call.endpoint.auditFields)
         fields.add(self.fields(of: call.principal, in: call.services))
         fields.add(.address, call.source?.addressText)
         request.withHeader("user-agent") { fields.add(.userAgent, utf8: $0.extracting(first: Self.userAgentByteCountMax)) }
-        return OpenRecord(AuditRecord(fields, at: call.millisecond, request: AuditID(high: request.id.high, low: request.id.low)))
+        return AuditRecordBuilder(AuditRecord(fields, at: call.millisecond, request: AuditID(high: request.id.high, low: request.id.low)))
     }
 
     private func fields(of caller: Principal, in services: Services) -> AuditFields {
@@ -53,62 +55,66 @@ package final class CallRecorder: Sendable {
         return fields
     }
 
-    /// The same for a call that was under way when the recording began. Its parameters are not known any more.
+    /// Starts the audit record of a call that was already running when auditing was enabled. Its parameters are no
+    /// longer available.
     ///
-    /// - Returns: Nil if nobody knows who asks.
-    func beginLate(_ exchange: Exchange, _ services: Services) -> OpenRecord? {
+    /// - Returns: Nil if the operation or the caller is unknown.
+    func beginLate(_ exchange: Exchange, _ services: Services) -> AuditRecordBuilder? {
         guard let endpoint = exchange.endpoint, let caller = exchange.caller else { return nil }
         var fields = endpoint.auditFields
         fields.add(caller: caller, in: services.scope)
         fields.add(.address, exchange.source?.addressText)
         fields.add(.detail, "beganBeforeRecording=true")
         let request = AuditID(high: exchange.id.high, low: exchange.id.low)
-        return OpenRecord(AuditRecord(fields, at: services.now().millisecondsSince1970, request: request))
+        return AuditRecordBuilder(AuditRecord(fields, at: services.now().millisecondsSince1970, request: request))
     }
 
-    /// Adds what came of the call, and hands its record to the trail.
+    /// Adds the call's outcome to its record, and appends the record to the trail.
     ///
-    /// - Returns: Whether it is on disk. Nil for a request that is only counted: a stranger's, or one beyond its ``RefusalShares``.
+    /// - Returns: A future that reports whether the record reached the disk. Nil if the request is only counted,
+    ///   because it is unauthenticated or exceeds its ``RefusalAuditQuota``.
     func end(_ exchange: Exchange, _ refusal: Refusal?, _ services: Services, on eventLoop: any EventLoop) -> EventLoopFuture<Bool>? {
         guard let open = exchange.audit, open.record.fields.has(.callerType) else {
-            countStranger(refusal?.type ?? "", from: exchange.source?.ipAddress)
+            countUnauthenticated(refusal?.type ?? "", from: exchange.source?.ipAddress)
             return nil
         }
         open.add { fields in
-            // A caller who was refused may look its record up, and must not learn from it whether the resource exists.
+            // A refused caller may be able to read the record, and must not learn from it whether the resource exists.
             fields.add(exchange.resource, in: services.scope, lookingInto: refusal == nil ? services.state.store : nil)
             if case .refused(let error) = refusal { fields.add(error, in: exchange.format) } else { fields.add(.outcome, AuditOutcome.ok.rawValue) }
-            exchange.endpoint?.operation.finish(&fields)
+            exchange.endpoint?.operation.finalizeAuditRecord(&fields)
         }
         var record = open.record
-        if !open.isOwed, Self.needsNoRight(exchange, refusal, record.fields) {
+        if !open.isPendingInState, Self.isUnprivilegedCall(exchange, refusal, record.fields) {
             record.fields = record.fields.shortened(to: Self.byteCountMax)
-            guard shares.withLock({ $0.admits(record.fields) }) else { return nil }
+            guard quota.withLock({ $0.admits(record.fields) }) else { return nil }
         }
         guard eventLoop.inEventLoop else { return trail.append(record, on: eventLoop) }
         return batchers.value(of: eventLoop) { RecordBatcher(for: trail, on: eventLoop) }.append(record)
     }
 
-    /// Counts a request whose caller is not proved.
+    /// Counts an unauthenticated request.
     ///
-    /// - Parameter error: From a closed set.
-    package func countStranger(_ error: String, from address: @autoclosure () -> String?) {
-        strangers.withLock { strangers in
+    /// - Parameter error: Must come from a fixed set of names, which bounds the number of counters.
+    package func countUnauthenticated(_ error: String, from address: @autoclosure () -> String?) {
+        unauthenticated.withLock { strangers in
             strangers.errors[error, default: 0] += 1
-            if strangers.addresses.count < Strangers.addressesMax, let address = address() { strangers.addresses.insert(address) }
+            if strangers.addresses.count < UnauthenticatedRequests.addressesMax, let address = address() { strangers.addresses.insert(address) }
         }
     }
 
-    /// Whether a refusal outside the API's calls gets a record of its own. Otherwise it is counted.
-    package func admits(refusal fields: AuditFields) -> Bool { shares.withLock { $0.admits(fields) } }
+    /// Whether a refusal outside the API's request path gets its own audit record. If not, it is counted.
+    package func admits(refusal fields: AuditFields) -> Bool { quota.withLock { $0.admits(fields) } }
 
-    /// Whether a caller without any right could have made this call, and got as much from it. A fault of the server's may hide a write.
-    private static func needsNoRight(_ exchange: Exchange, _ refusal: Refusal?, _ fields: AuditFields) -> Bool {
+    /// Whether a caller without any permission could have made this call with the same result. False after a server
+    /// error, which may hide a write.
+    private static func isUnprivilegedCall(_ exchange: Exchange, _ refusal: Refusal?, _ fields: AuditFields) -> Bool {
         guard refusal == nil else { return fields[.outcome] != AuditOutcome.unknown.rawValue && !fields.has(.versionRead) }
-        return exchange.endpoint?.operation.needsNoRight(fields) ?? false
+        return exchange.endpoint?.operation.isUnprivileged(fields) ?? false
     }
 
-    /// In the record of such a call: room for the longest ARN, and for the sentence that refuses it. Parameters have their own limit.
+    /// The field size limits in the record of an unprivileged call. They fit the longest ARN and its access-denied
+    /// message. Parameters have their own limit.
     private static func byteCountMax(of field: AuditField) -> Int {
         switch field {
         case .parameters: .max
@@ -118,15 +124,15 @@ package final class CallRecorder: Sendable {
         }
     }
 
-    /// The record of a call that has changed the state, and has succeeded, is on disk.
+    /// Adds a receipt for a successful write whose audit record is now on disk.
     func didRecord(_ exchange: Exchange) { trail.receipts.add(AuditID(high: exchange.id.high, low: exchange.id.low)) }
 
-    /// The records about requests that were only counted since the last time. Call it once a second.
-    package func takeCounted() -> [AuditFields] { shares.withLock { $0.takeCounted() } + [takeStrangers()].compactMap { $0 } }
+    /// Returns summary records for the requests that were only counted since the previous call. Call it once a second.
+    package func takeSummaries() -> [AuditFields] { quota.withLock { $0.takeSummaries() } + [takeUnauthenticatedSummary()].compactMap { $0 } }
 
-    /// One record's worth about all requests without a proved caller since the last time; nil if there were none.
-    private func takeStrangers() -> AuditFields? {
-        let seen = strangers.withLock { exchange(&$0, with: Strangers()) }
+    /// Returns one summary of all unauthenticated requests since the previous call, or nil if there were none.
+    private func takeUnauthenticatedSummary() -> AuditFields? {
+        let seen = unauthenticated.withLock { exchange(&$0, with: UnauthenticatedRequests()) }
         guard !seen.errors.isEmpty else { return nil }
         var fields = AuditFields(
             .read, "UnidentifiedRequests",
@@ -138,6 +144,6 @@ package final class CallRecorder: Sendable {
 }
 
 extension APIError {
-    static let unrecorded = APIError(
+    static let auditUnavailable = APIError(
         .serviceUnavailable, "This node cannot write its audit trail, and answers no calls until it can. Try another node.")
 }

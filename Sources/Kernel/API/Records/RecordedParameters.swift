@@ -2,25 +2,28 @@ internal import AuditRecords
 internal import JSON
 internal import NIOCore
 
-/// Which members of a request go on record: those named here, if the operation takes them and all of its input is well-formed. A new member stays
-/// out until it is named. Secret values, tokens, code and payloads never are.
+/// The allowlist of request members that are recorded in the audit trail. A listed member is recorded if the operation
+/// accepts it and the whole input is well-formed. A new member is omitted until it is listed. Secret values, tokens,
+/// code and payloads are never listed.
 ///
-/// Each service names its own. A node goes by the names of all its services together, at any depth: the keys of a map of tags pass the same filter.
+/// Each service has its own list. A node applies the union of all lists at every nesting depth, so the keys of a tag
+/// map pass through the same filter.
 package struct RecordedParameters: Sendable {
-    /// Of one member: more than 50 of the longest tags with every character escaped, and than any policy without its padding.
+    /// The size limit per member. It fits 50 maximum-length tags with every character escaped, and any policy without
+    /// its padding.
     private static let byteCountMax = 120 << 10
-    /// A longer policy is recorded without its white space, which IAM's limits do not count.
+    /// A policy longer than this is recorded without its whitespace, which does not count toward IAM's limits.
     private static let verbatimPolicyByteCountMax = 16 << 10
 
-    /// How CloudTrail spells each name.
+    /// Maps each member name to its CloudTrail spelling.
     private let spellings: [String: String]
     private let policies: Set<String>
     private let maps: Set<String>
 
     /// - Parameters:
-    ///   - names: As requests spell them, with white space between.
-    ///   - policies: Those of them that are policy documents.
-    ///   - maps: Those of them that are maps whose keys the caller chooses, and which are recorded whole.
+    ///   - names: The member names as spelled in requests, separated by whitespace.
+    ///   - policies: The names whose values are policy documents.
+    ///   - maps: The names whose values are maps with caller-chosen keys. These maps are recorded unfiltered.
     package init(_ names: String, policies: [String] = [], maps: [String] = []) {
         let pairs = names.split(whereSeparator: \.isWhitespace).map { (String($0), MemberPath.lowerCamelCase(String($0))) }
         (spellings, self.policies, self.maps) = (Dictionary(pairs) { first, _ in first }, Set(policies), Set(maps))
@@ -67,7 +70,7 @@ package struct RecordedParameters: Sendable {
         }
     }
 
-    /// JSON without white space between its tokens. Within a string, a run of blanks is cut to eight.
+    /// Removes the whitespace between JSON tokens, and shortens runs of whitespace within strings to eight characters.
     private func withoutPadding(_ document: String) -> String {
         var (kept, isInString, isEscaped, blanks) = ([UInt8](), false, false, 0)
         for byte in document.utf8 {
@@ -90,12 +93,12 @@ package struct RecordedParameters: Sendable {
     }
 
     private func fits(_ value: JSONValue) -> Bool {
-        // Even if each byte needs the longest escape.
+        // Fast path: the string fits even if every byte needs the longest escape sequence.
         if case .string(let text) = value, 3 + 6 * text.utf8.count <= Self.byteCountMax { return true }
         return byteCount(value) <= Self.byteCountMax
     }
 
-    /// About how long it is written.
+    /// Estimates the encoded size of `value`.
     private func byteCount(_ value: JSONValue) -> Int {
         switch value {
         case .null, .secret, .bool: 6

@@ -1,22 +1,24 @@
 internal import Requests
 package import State
 
-/// How callers hear of a capability's refusal. Each ``StateRefusal`` must conform: ``Services`` checks that at the start.
+/// Maps a capability's refusal to the error that API callers receive. Every ``StateRefusal`` must conform; ``Services``
+/// checks this at startup.
 package protocol APIRefusal: StateRefusal {
     var apiError: APIError { get }
 }
 
 extension APIError {
-    /// AWS's error for each refusal of the state. No `default`: a new refusal asks for its sentence.
+    /// Maps each store failure to an AWS error. There is no `default`, so that a new failure must be given a message.
     package init(_ failure: StoreFailure) {
         self =
             switch failure {
-            // Commands of the operator, which no API call makes; an account that is gone takes its access keys along.
+            // Only operator commands cause these failures, never API calls. Deleting an account also deletes its access
+            // keys.
             case .accountNotFound, .accountAlreadyExists, .accessKeyInOtherAccount, .cluster: .internalFailure
             case .refusal(let refusal): (refusal as? any APIRefusal)?.apiError ?? .internalFailure
-            // Only after many attempts: see ``APIResponder``.
+            // Reaches the caller only after many retries; see ``APIResponder``.
             case .accessChanged: .accessChanged
-            // As for `outcomeUnknown` below: whether it was executed before is not known.
+            // As with `outcomeUnknown` below, it is unknown whether the write was already applied.
             case .expired: .internalFailure
             }
     }
@@ -31,7 +33,7 @@ extension APIError {
             }
     }
 
-    /// What a later answer failed with.
+    /// Converts the error of a failed future.
     package init(_ error: any Error) {
         switch error {
         case let error as APIError: self = error
@@ -40,11 +42,11 @@ extension APIError {
         }
     }
 
-    /// What a write that did not get into the log is answered with.
+    /// Maps the failure to get a write into the log.
     init(_ failure: ProposalFailure) {
         self =
             switch failure {
-            // 503: SDKs try again, by which time there may be room. Reads go on.
+            // 503: SDKs retry, and by then there may be space. Reads continue to work.
             case .diskFull: APIError(.serviceUnavailable, "The storage is full. Writes are accepted again when there is space.")
             case .overloaded: .throttled
             case .stopping: APIError(.serviceUnavailable, "The server is shutting down.")
@@ -52,7 +54,7 @@ extension APIError {
             case .unavailable: APIError(.serviceUnavailable, "The cluster has no leader at the moment. Try again.")
             case .clocksDiffer: APIError(.serviceUnavailable, "The server's clock differs from the cluster's. Try again.")
             case .stateUntrusted: .stateDamaged
-            // 500: SDKs try again with the same ClientRequestToken, which finds out.
+            // 500: SDKs retry with the same ClientRequestToken, which resolves whether the write was applied.
             case .outcomeUnknown: .internalFailure
             }
     }

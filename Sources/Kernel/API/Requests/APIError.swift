@@ -1,8 +1,9 @@
 package import Identities
 
-/// What a call is refused with. Made wherever a rule is broken; turned into bytes in one place, ``ErrorBody``.
+/// The error that a call fails with. Any layer can throw one, but only ``ErrorBody`` serializes it.
 package struct APIError: Error, Equatable, Sendable {
-    /// The names of AWS's errors: those that several services have, and those of the front end. A new case asks for its row in ``wire``.
+    /// The AWS error codes that several services share, and those of AWS's front end. A new case needs an entry in
+    /// ``wire``.
     package enum Code: Equatable, Sendable {
         case internalServiceError
         case invalidNextToken
@@ -12,15 +13,16 @@ package struct APIError: Error, Equatable, Sendable {
         case malformedPolicyDocument
         case resourceNotFound
         case accessDenied
-        /// Who may do this has changed meanwhile: it is decided anew, and nobody hears of it unless that goes on and on.
+        /// Permissions changed during the call. The call is authorized again, and the caller sees this error only if
+        /// all retries fail.
         case accessChanged
-        /// The caller's key or session does not count any more.
+        /// The caller's access key or session is no longer valid.
         case unrecognizedClient
-        /// Of the rules about users, roles and policies.
+        /// A violation of the IAM rules for users, roles and policies.
         case identity(IdentityFailure.Code)
-        /// Of one service alone, which declares it.
+        /// An error specific to one service, which declares it.
         indirect case service(ServiceErrorCode)
-        // Of AWS's front end.
+        // Errors of AWS's front end.
         case serialization
         case serviceUnavailable
         case throttling
@@ -30,9 +32,10 @@ package struct APIError: Error, Equatable, Sendable {
     }
 
     package let code: Code
-    /// The sentence for the caller; `nil` where AWS sends none. Never holds a value of a secret.
+    /// The message for the caller; `nil` where AWS sends none. Never contains a secret value.
     package let message: String?
-    /// What the caller is not told, for the operator: a sentence of this server's making.
+    /// A cause that is logged for the operator, but withheld from the caller. It must be text that this server
+    /// generated.
     package var hiddenCause: String?
 
     package init(_ code: Code, _ message: String?) {
@@ -41,9 +44,9 @@ package struct APIError: Error, Equatable, Sendable {
     }
 }
 
-/// An error that one service has. Its name is the same in JSON and in XML.
+/// A service-specific error code. Its name is the same in JSON and in XML.
 package struct ServiceErrorCode: Equatable, Sendable {
-    /// As ``Service/name``. Two services may use one name for different errors.
+    /// The ``Service/name``. Two services may use the same name for different errors.
     let service: String
     let name: String
     let status: UInt16
@@ -51,20 +54,21 @@ package struct ServiceErrorCode: Equatable, Sendable {
     package init(service: String, name: String, status: UInt16 = 400) { (self.service, self.name, self.status) = (service, name, status) }
 }
 
-/// How an error looks on the wire.
+/// An error's HTTP status and type name, as sent to the client.
 package struct ErrorWireForm: Equatable, Sendable {
     package let status: UInt16
     package let type: String
 }
 
 extension APIError.Code {
-    /// The error's name, if it is one of that service's own.
+    /// Returns the error's name if it is specific to `service`; otherwise nil.
     package func name(in service: String) -> String? {
         guard case .service(let code) = self, code.service == service else { return nil }
         return code.name
     }
 
-    /// AWS's status and name. Nearly every fault of the caller is a 400, a missing resource too (behaviour 1.3).
+    /// AWS's HTTP status and error name. Nearly every client error is a 400, including a missing resource (behaviour
+    /// 1.3).
     package var wire: ErrorWireForm {
         func form(_ type: String, status: UInt16 = 400) -> ErrorWireForm { ErrorWireForm(status: status, type: type) }
         return switch self {
@@ -81,7 +85,7 @@ extension APIError.Code {
         case .identity(let code): form(code.rawValue, status: code.status)
         case .service(let code): form(code.name, status: code.status)
         case .serialization: form("SerializationException")
-        // Not in the model: SDKs retry on the status.
+        // This error is not in AWS's model. SDKs retry based on the status.
         case .serviceUnavailable: form("ServiceUnavailableException", status: 503)
         case .throttling: form("ThrottlingException")
         case .tooLarge: form("RequestEntityTooLargeException", status: 413)

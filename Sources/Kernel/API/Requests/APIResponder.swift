@@ -12,28 +12,30 @@ internal import State
 internal import Synchronization
 internal import Telemetry
 
-/// AWS's services behind the HTTP front. Every request takes one path: route, identify, authorize, perform, finish.
+/// Serves the AWS APIs on top of the HTTP server. Every request takes the same steps: route, authenticate, authorize,
+/// perform, finish.
 ///
-/// The order of checks is that of sigv4.md section 4 with its deviation (a): what costs nothing comes first (method, content type, target,
-/// a look at the body's first and last byte), then the signature on the bytes as received, and only for callers who are known the members
-/// and the operation. A call that nobody signs brings a token in its place, and has a shorter limit.
+/// The order of checks follows sigv4.md section 4, with its deviation (a). Cheap checks come first: method, content
+/// type, target, and the body's first and last byte. Next the signature is verified over the bytes as received. Only
+/// then, for authenticated callers, is the input parsed and the operation run. An unsigned call carries a token
+/// instead, and has a lower size limit.
 ///
-/// Safe from any event loop.
+/// Safe to use from any event loop.
 package final class APIResponder: Responder {
     private let router: Router
     private let services: Services
     private let store: StateStore
     private let counters: RequestCounters
-    private let mismatches: SignatureMismatches
+    private let mismatches: SignatureMismatchLogger
     private let droppedUploads = DroppedUploads()
-    private let hiddenCauses = Mutex(RateLimiter())
+    private let hiddenCauseLogLimiter = Mutex(RateLimiter())
     private let logger: Logger
 
     /// - Parameters:
-    ///   - counters: Count every request.
-    ///   - knownHosts: The names by which clients can reach this node, for the log.
+    ///   - counters: The metrics in which every request is counted.
+    ///   - knownHosts: The host names by which clients can reach this node, for log messages.
     ///   - logger: Gets one line per request, at debug level.
-    ///   - verifier: Makes what checks the signatures for a service, by its signing name.
+    ///   - verifier: Creates the signature verifier for a service, given its signing name.
     package init(
         services: Services, counters: RequestCounters? = nil, knownHosts: @escaping @Sendable () -> [String] = { [] }, logger: Logger,
         verifier: (String) -> RequestVerifier
@@ -43,28 +45,28 @@ package final class APIResponder: Responder {
         self.services = services
         store = services.state.store
         self.counters = counters
-        mismatches = SignatureMismatches(knownHosts: knownHosts, logger: logger)
+        mismatches = SignatureMismatchLogger(knownHosts: knownHosts, logger: logger)
         self.logger = logger
     }
 
-    /// Answers one request. Reads are answered at once where the log lets them and no write to what they read is on its way; writes when
-    /// they are durable.
+    /// Answers one request. A read is answered immediately if the log allows it and no pending write touches its
+    /// resource. A write is answered once it is durable.
     package func respond(to request: borrowing HTTPRequest, on eventLoop: any EventLoop) -> Answer {
         let exchange = Exchange(request)
         do throws(Refusal) {
             let endpoint = try router.route(request)
             exchange.endpoint = endpoint
-            var call = try identify(request, for: endpoint, on: eventLoop)
+            var call = try authenticate(request, for: endpoint, on: eventLoop)
             exchange.caller = call.principal
             exchange.staleRead = call.staleRead
-            if let recorder = services.recorder, recorder.trail.recording.coversCalls {
+            if let recorder = services.recorder, recorder.trail.recording.isRecordingCalls {
                 exchange.audit = recorder.begin(call, request)
                 call.state.audit = exchange.audit
-                guard !recorder.trail.refusesCalls else { throw .refused(.unrecorded) }
+                guard !recorder.trail.refusesCalls else { throw .refused(.auditUnavailable) }
             }
             let quota = endpoint.cost == .watch ? services.longPollQuota : services.quota
             guard quota.admits(call.principal, at: call.now) else { throw .refused(.throttled) }
-            services.uses.note(call)
+            services.lastUses.record(call)
             if let upload = request.upload { return perform(upload, of: request, &call, exchange) }
             if let rest = endpoint.rest {
                 return perform(&call, exchange) { service throws(APIError) in
@@ -73,7 +75,7 @@ package final class APIResponder: Responder {
             }
             return request.withBody { perform($0, &call, exchange) }
         } catch {
-            if case .unidentified(.signatureMismatch) = error { mismatches.report(request) }
+            if case .unauthenticated(.signatureMismatch) = error { mismatches.report(request) }
             return finish(.failure(error), exchange, on: eventLoop)
         }
     }
@@ -85,7 +87,7 @@ package final class APIResponder: Responder {
         for hash in droppedUploads.hashes(ofByteCount: bodyByteCount) {
             layout.bodyHash = hash.bytes
             guard let caller = head.withBytes({ try? endpoint.verifier.verify(layout, in: $0, now: now) }) else { continue }
-            return services.admission.turnWithoutWaiting(.upload, for: Share(of: caller))
+            return services.admission.turnWithoutWaiting(.upload, for: CallerShare(of: caller))
         }
         return nil
     }
@@ -94,13 +96,15 @@ package final class APIResponder: Responder {
 
     package func response(to failure: HTTPFailure) -> HTTPResponse { ErrorBody.response(to: failure) }
 
-    // MARK: The steps
+    // MARK: Request steps
 
-    /// Longest request that is read for somebody who has not signed it, in bytes: the longest token and session policy, with each character escaped.
+    /// The size limit of an unsigned request, in bytes. It fits the longest token and session policy with every
+    /// character escaped.
     private static let unsignedByteCountMax = 131_072
 
-    /// Who signed the request. What it says is believed from here on, unless nobody has to sign it.
-    private func identify(_ request: borrowing HTTPRequest, for endpoint: Endpoint, on eventLoop: any EventLoop) throws(Refusal) -> Call {
+    /// Verifies the request's signature. From here on the request is trusted to come from its principal, unless the
+    /// operation is unsigned.
+    private func authenticate(_ request: borrowing HTTPRequest, for endpoint: Endpoint, on eventLoop: any EventLoop) throws(Refusal) -> Call {
         let now = services.now()
         if endpoint.operation.isUnsigned {
             guard request.bodyByteCount <= Self.unsignedByteCountMax else {
@@ -114,23 +118,24 @@ package final class APIResponder: Responder {
             }
             return Call(request, from: principal, to: endpoint, at: now, on: eventLoop, services)
         } catch {
-            throw .unidentified(error)
+            throw .unauthenticated(error)
         }
     }
 
-    /// Reads what is asked for, and carries it out for a caller who may.
+    /// Parses the body, then authorizes and runs the call.
     private func perform(_ body: RawSpan, _ call: inout Call, _ exchange: Exchange) -> Answer {
         perform(&call, exchange) { service throws(APIError) in try service.format.read(body, secretMembers: service.secretMembers) }
     }
 
-    /// The same for a long body. Everything but its ``UploadedMember`` is read; that is left for the operation, which runs only for a caller who may.
+    /// Parses, authorizes and runs an upload. The ``UploadedMember`` stays undecoded until the operation runs, which is
+    /// only after authorization.
     private func perform(_ upload: Upload, of request: borrowing HTTPRequest, _ call: inout Call, _ exchange: Exchange) -> Answer {
         do throws(APIError) {
             guard let rest = call.endpoint.rest, let kind = rest.uploadedMember else { throw APIError.bodyTooLarge }
             guard !upload.isDropped else {
-                // Only a caller who may upload to some function gets priority for the retry.
+                // The retry gets priority only if the caller may upload to at least one function.
                 let rights = try services.authorizer.rights(of: call)
-                if let hash = request.layout.bodyHash, call.principal.isRoot || !rights.policies.reach(of: call.endpoint.right).isEmpty {
+                if let hash = request.layout.bodyHash, call.principal.isRoot || !rights.policies.allowedResourcePrefixes(of: call.endpoint.policyAction).isEmpty {
                     droppedUploads.add(Digest(bytes32: hash.span.bytes), byteCount: upload.byteCount)
                 }
                 throw APIError.noMemoryForUpload
@@ -138,7 +143,7 @@ package final class APIResponder: Responder {
             let (member, others) = try kind.split(upload)
             call.uploadedMember = member
             return perform(&call, exchange) { service throws(APIError) in
-                rest.input(of: request, body: try WireFormat.rest.members(of: others.bytes, secretMembers: service.secretMembers))
+                rest.input(of: request, body: try ServiceProtocol.rest.members(of: others.bytes, secretMembers: service.secretMembers))
             }
         } catch {
             return finish(.failure(error), exchange, on: call.eventLoop)
@@ -151,9 +156,10 @@ package final class APIResponder: Responder {
             call.resource = task.resource
             exchange.resource = task.resource
             guard call.endpoint.isSynchronousRead, !call.state.isCurrent else { return perform(task, call, exchange) }
-            // Nothing sees the call before the barrier is passed. So a read needs no future of its own.
+            // Nothing uses the call until the barrier has passed, so it can be marked current now. This saves each read
+            // a future of its own.
             call.state.isCurrent = true
-            return .behind(services.state.barrier(on: call.eventLoop)) { [self, call] failure in
+            return .resumeAfter(services.state.barrier(on: call.eventLoop)) { [self, call] failure in
                 if let failure { finish(.failure(failure), exchange, on: call.eventLoop) } else { perform(task, call, exchange) }
             }
         } catch {
@@ -176,28 +182,28 @@ package final class APIResponder: Responder {
         }
     }
 
-    /// The only way out of a request: here everything about it is known. Its record is on disk before its answer leaves.
+    /// Completes a request; every path ends here. The audit record reaches the disk before the response is sent.
     private func finish(_ result: Result<ByteBuffer, any Error>, _ exchange: Exchange, on eventLoop: any EventLoop) -> Answer {
         let result = store.isTrusted ? result : withheld(result)
         if case .success(let body) = result, exchange.endpoint?.operation.isEmptyPoll(body) == true {
-            // A poll may have changed the state all the same, by ending work that cannot be run.
-            exchange.isEmptyPoll = exchange.audit?.isOwed != true
+            // An empty poll may still have changed the state, by ending work that cannot be run.
+            exchange.isEmptyPoll = exchange.audit?.isPendingInState != true
         }
         guard let recorder = services.recorder, !exchange.isEmptyPoll else { return .now(response(result, exchange)) }
         if exchange.audit == nil {
-            guard recorder.trail.recording.coversCalls else { return .now(response(result, exchange)) }
+            guard recorder.trail.recording.isRecordingCalls else { return .now(response(result, exchange)) }
             exchange.audit = recorder.beginLate(exchange, services)
         }
         let refusal: Refusal? = if case .failure(let error) = result { Refusal(error) } else { nil }
         guard let written = recorder.end(exchange, refusal, services, on: eventLoop) else { return .now(response(result, exchange)) }
-        let isOwed = refusal == nil && exchange.audit?.isOwed == true
-        // The record's memory is free for the next call while this one waits.
+        let hasPendingRecord = refusal == nil && exchange.audit?.isPendingInState == true
+        // Release the record's memory for the next call while this one waits for the disk.
         (exchange.audit, exchange.resource) = (nil, .any)
         return .after(written) { [self] isWritten in
-            if isWritten, isOwed { recorder.didRecord(exchange) }
+            if isWritten, hasPendingRecord { recorder.didRecord(exchange) }
             if isWritten || !recorder.trail.isStrict { return response(result, exchange) }
             if case .success(let body) = result { HTTPResponse(status: 200, body: body).wipe() }
-            return response(.failure(APIError.unrecorded), exchange)
+            return response(.failure(APIError.auditUnavailable), exchange)
         }
     }
 
@@ -217,11 +223,11 @@ package final class APIResponder: Responder {
             let refusal = Refusal(failure)
             response = ErrorBody.response(to: refusal, in: exchange.format, id: exchange.id)
             error = refusal.type
-            // Wrong tries slow a connection down.
-            if exchange.caller == .anonymous, response.status < 500 { response.isFromStranger = true }
-            if case .refused(let error) = refusal, let cause = error.hiddenCause { tell(cause, of: exchange) }
+            // Failed unsigned calls count toward the connection's throttle delay.
+            if exchange.caller == .anonymous, response.status < 500 { response.isUnauthenticated = true }
+            if case .refused(let error) = refusal, let cause = error.hiddenCause { logHiddenCause(cause, of: exchange) }
             if case .refused(let error) = refusal, error.code == .throttling, let caller = exchange.caller, let endpoint = exchange.endpoint {
-                services.admission.throttled.note(caller, action: endpoint.action, partition: services.scope.partition)
+                services.admission.throttledCallers.record(caller, action: endpoint.action, partition: services.scope.partition)
             }
         }
         if let staleRead = exchange.staleRead { response.headers.append(staleRead.header) }
@@ -229,25 +235,26 @@ package final class APIResponder: Responder {
         return response
     }
 
-    /// Tells the operator why a call was refused, where the caller may not know it: one line a second at most.
-    private func tell(_ cause: String, of exchange: Exchange) {
-        guard let suppressed = hiddenCauses.withLock({ $0.admit("") }) else { return }
+    /// Logs a cause that is withheld from the caller, at most once a second.
+    private func logHiddenCause(_ cause: String, of exchange: Exchange) {
+        guard let suppressed = hiddenCauseLogLimiter.withLock({ $0.admit("") }) else { return }
         var metadata: Logger.Metadata = [
             "operation": "\(exchange.endpoint?.operation.name ?? "-")", "cause": "\(cause)", "from": "\(exchange.source?.ipAddress ?? "")",
         ]
         if suppressed > 0 { metadata["suppressed"] = "\(suppressed)" }
-        logger.warning("a call is refused, and its caller is not told why", metadata: metadata)
+        logger.warning("a call was refused; the cause is withheld from the caller", metadata: metadata)
     }
 
-    /// Counts the request, and writes a line about it. Everything in that is of this server's making, so that no caller writes into the log.
+    /// Updates the metrics, and logs the request at debug level. All logged values are server-generated, so callers
+    /// cannot inject text into the log.
     private func record(_ exchange: Exchange, status: UInt16, error: String?) {
-        let taken = (NIODeadline.now() - exchange.started).nanoseconds
-        let hasWaited = exchange.isEmptyPoll || exchange.endpoint?.cost == .watch
-        (exchange.endpoint?.counts ?? counters.other).count(status: status, error: error, nanoseconds: hasWaited ? nil : UInt64(taken))
+        let elapsed = (NIODeadline.now() - exchange.started).nanoseconds
+        let isPoll = exchange.isEmptyPoll || exchange.endpoint?.cost == .watch
+        (exchange.endpoint?.counts ?? counters.other).count(status: status, error: error, nanoseconds: isPoll ? nil : UInt64(elapsed))
         guard logger.logLevel <= .debug else { return }
         var metadata: Logger.Metadata = [
             "request.id": "\(exchange.id)", "operation": "\(exchange.endpoint?.operation.name ?? "-")", "status": "\(status)",
-            "duration.us": "\(taken / 1000)",
+            "duration.us": "\(elapsed / 1000)",
         ]
         if let endpoint = exchange.endpoint { metadata["service"] = "\(endpoint.service.name)" }
         if let caller = exchange.caller { metadata["caller"] = "\(caller.arn)" }
@@ -263,7 +270,7 @@ extension EventLoopPromise<HTTPResponse> {
         case .now(let response): succeed(response)
         case .later(let future): future.cascade(to: self)
         case .after(let event, let make): event.whenComplete { succeed(make((try? $0.get()) ?? false)) }
-        case .behind(let event, let next): event.whenComplete { succeed(with: next($0.failure)) }
+        case .resumeAfter(let event, let next): event.whenComplete { succeed(with: next($0.failure)) }
         }
     }
 }

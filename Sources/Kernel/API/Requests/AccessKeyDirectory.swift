@@ -6,28 +6,29 @@ package import Logging
 internal import State
 internal import Threads
 
-/// Access keys for the verifier of requests: those of accounts and users from the replicated state, with their secrets unwrapped, and those of
-/// sessions, which their tokens tell.
+/// Looks up access keys for signature verification. Root and user keys come from the replicated state, with their
+/// secrets unwrapped; session keys come from their tokens.
 ///
-/// What was found is good until somebody changes who may do what (``Applier/accountIndex``), so a key that was deactivated ends at once. That
-/// there is no key of an id is remembered, too, and finding it out costs about what unwrapping a secret does: the time of an answer shall not tell
-/// which keys exist (threat model N31). Safe from any thread.
+/// Results are cached until permissions change (``Applier/accountIndex``), so deactivating a key takes effect
+/// immediately. Misses are cached too, and a miss costs about as much as unwrapping a secret, so that response times do
+/// not reveal which keys exist (threat model N31). Thread-safe.
 package final class AccessKeyDirectory: Sendable {
-    /// Most entries kept; when there are more, all are dropped and looked up again.
+    /// The maximum number of entries per cache. Exceeding it clears that cache.
     static let entriesMax = 1_024
 
     private struct Entry {
-        /// nil: there is none.
+        /// Nil if no key has this ID.
         var key: AccessKey?
         var accountIndex: UInt64
     }
 
     private let services: Services
     private let logger: Logger
-    private let known = SharedCache<String, Entry>(countMax: entriesMax)
-    /// Apart, so that made-up ids push no real key out.
-    private let absent = SharedCache<String, Entry>(countMax: entriesMax)
-    /// Unwrapped in place of a secret that does not exist, with keys of its own: the cluster's come and go.
+    private let keyCache = SharedCache<String, Entry>(countMax: entriesMax)
+    /// Misses have a separate cache, so that made-up IDs cannot evict real keys.
+    private let missCache = SharedCache<String, Entry>(countMax: entriesMax)
+    /// A dummy secret that is unwrapped on a miss, to equalize timing. It has its own keyring, because the cluster's
+    /// keys get rotated.
     private let decoy: [UInt8]
     private let decoyKeys = Keyring.forTesting()
     private static let decoyID = "decoy"
@@ -35,27 +36,28 @@ package final class AccessKeyDirectory: Sendable {
 
     private var store: StateStore { services.state.store }
 
-    /// - Parameter logger: For a key that cannot be read or unwrapped.
+    /// - Parameter logger: Reports keys that cannot be read or unwrapped.
     package init(_ services: Services, logger: Logger) {
         self.services = services
         self.logger = logger
         decoy = decoyKeys.wrapCredential(SecretBytes.random(count: 40), accessKeyID: Self.decoyID, account: Self.decoyAccount)
     }
 
-    /// The key of that id, active or not; `nil` if there is none or it cannot be read now.
+    /// Returns the key with this ID, active or not; `nil` if it does not exist or cannot be read now.
     ///
-    /// - Parameter sessionToken: What the request brings along; a temporary key is nothing without it.
+    /// - Parameter sessionToken: The request's session token, which a temporary key requires.
     package func find(_ id: String, sessionToken: String? = nil) -> AccessKey? {
         if id.hasPrefix(AccessKey.temporaryPrefix) { return sessionToken.flatMap { findTemporary(id, token: $0) } }
         let index = services.state.applier.accountIndex
         func isCurrent(_ entry: Entry) -> Bool { entry.accountIndex == index }
-        if let entry = known.value(for: id, where: isCurrent) ?? absent.value(for: id, where: isCurrent) { return entry.key }
+        if let entry = keyCache.value(for: id, where: isCurrent) ?? missCache.value(for: id, where: isCurrent) { return entry.key }
         do {
             let (key, appliedIndex) = try read(id)
-            // What is applied may not be committed yet, and then this was read from before it.
+            // An applied change may not be committed yet. The key was then read from the older state, so do not cache
+            // it.
             guard appliedIndex >= index else { return key }
-            (key == nil ? known : absent).removeValue(for: id)
-            (key == nil ? absent : known).insert(Entry(key: key, accountIndex: index), for: id)
+            (key == nil ? keyCache : missCache).removeValue(for: id)
+            (key == nil ? missCache : keyCache).insert(Entry(key: key, accountIndex: index), for: id)
             return key
         } catch {
             logger.error("an access key could not be read", metadata: ["error": "\(error)"])
@@ -70,7 +72,7 @@ package final class AccessKeyDirectory: Sendable {
         }
     }
 
-    /// - Returns: The key, and what the state that shows it has applied.
+    /// - Returns: The key, and the applied index of the state that it was read from.
     private func read(_ id: String) throws -> (key: AccessKey?, appliedIndex: UInt64) {
         let (stored, appliedIndex) = try store.currentAccessKey(id)
         if let stored {
@@ -94,7 +96,8 @@ package final class AccessKeyDirectory: Sendable {
 
     private func unwrap(_ wrapped: [UInt8], of principal: Principal, isActive: Bool) throws(KeyringError) -> AccessKey {
         let secret = try store.keyring.unwrapCredential(wrapped.span.bytes, accessKeyID: principal.accessKeyID, account: principal.account)
-        // Wrapping is salted, so another secret, or the same one stored again, has another hash: a generation that never repeats.
+        // Wrapping is salted, so the hash changes whenever a secret is stored, even the same one again. A generation
+        // therefore never repeats.
         let state = wrapped + [isActive ? 1 : 0] + principal.arn.utf8
         let generation = SHA256.hash(state.span.bytes).bytes.prefix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
         return AccessKey(secret: secret, of: principal, isActive: isActive, generation: generation)

@@ -1,37 +1,39 @@
 internal import Access
 internal import State
 
-/// How a call catches up with the state.
+/// Lets a call wait until this node's state is up to date.
 extension Call {
-    /// The call, once this node shows everything that was acknowledged before it and decides about its caller.
+    /// Returns the call once this node's state includes every earlier acknowledged change that affects the caller's
+    /// rights.
     package func current() throws(APIError) -> Reply<Call> {
-        if state.isCurrent, services.authorizer.knownRights(of: self) != nil { return .now(self) }
+        if state.isCurrent, services.authorizer.cachedRights(of: self) != nil { return .now(self) }
         return try state.current().flatMap { state throws(APIError) in
             var call = self
             call.state = state
-            if services.authorizer.knownRights(of: call) != nil { return .now(call) }
+            if services.authorizer.cachedRights(of: call) != nil { return .now(call) }
             let directory = services.identities
-            let (own, lender) = (try directory.current(account), try directory.lender(to: principal))
+            let (own, lender) = (try directory.current(account), try directory.sourceAccount(of: principal))
             if own.map(directory.isCurrent) ?? true, lender.map(directory.isCurrent) ?? true { return .now(call) }
-            // It waits for the next commit of the state.
-            return try awsErrors { () throws(StateFailure) in try state.read(nil) { _ in () } }.map { [call] _ in call }
+            // The account change is applied but not yet visible, so wait for the state's next commit.
+            return try withAPIErrors { () throws(StateFailure) in try state.read(nil) { _ in () } }.map { [call] _ in call }
         }
     }
 
-    /// Runs `body` behind ``current()``, and again if a write of its is refused because what it went by has changed.
-    func untilSettled<Output: Sendable>(
-        left: Int = Authorizer.attemptsMax, _ body: @escaping @Sendable (Call) throws(APIError) -> Reply<Output>
+    /// Runs `body` after ``current()``, and retries if one of its writes is rejected because the authorization became
+    /// stale.
+    func retryingOnAccessChange<Output: Sendable>(
+        attemptsLeft: Int = Authorizer.attemptsMax, _ body: @escaping @Sendable (Call) throws(APIError) -> Reply<Output>
     ) throws(APIError) -> Reply<Output> {
         try current().flatMap { call throws(APIError) in
             try Reply<Output>.result { () throws(APIError) in try body(call) }.flatMap { result throws(APIError) in
-                if case .failure(.accessChanged) = result, left > 1 { return try call.untilSettled(left: left - 1, body) }
+                if case .failure(.accessChanged) = result, attemptsLeft > 1 { return try call.retryingOnAccessChange(attemptsLeft: attemptsLeft - 1, body) }
                 return .now(try result.get())
             }
         }
     }
 
-    /// Runs something of ``AccountView``, and gives its failure AWS's words.
-    package func awsErrors<Value>(_ body: () throws(StateFailure) -> Value) throws(APIError) -> Value {
+    /// Runs an ``AccountView`` operation, and converts its failure to an AWS error.
+    package func withAPIErrors<Value>(_ body: () throws(StateFailure) -> Value) throws(APIError) -> Value {
         do { return try body() } catch { throw APIError(error) }
     }
 }

@@ -1,21 +1,21 @@
 internal import Access
 package import State
 
-/// What operations of every service read with.
+/// Read helpers for the operations of all services.
 extension Call {
-    /// Runs a query that sees everything that was acknowledged before this call, and what the call itself has written.
+    /// Runs a query that sees everything acknowledged before this call, and the call's own writes.
     package func read<Value: Sendable>(_ query: @escaping @Sendable (StateStore) throws -> Value) throws(APIError) -> Reply<Value> {
         do { return try state.read(nil, query) } catch { throw APIError(error) }
     }
 
-    /// Who there is in every account, after everything that was acknowledged before this call.
+    /// Returns the identities of all accounts, once they reflect everything acknowledged before this call.
     package func upToDateDirectory() throws(APIError) -> Reply<IdentityDirectory> {
         try read { _ in () }.map { _ in services.identities }
     }
 
-    /// What a token of this call is good for.
+    /// Returns the scope in which this call's pagination tokens are valid.
     ///
-    /// - Parameter parameters: The members of the request that decide what is listed.
+    /// - Parameter parameters: The request members that determine what is listed.
     package func pageScope(_ parameters: [String]) -> PageTokens.Scope {
         PageTokens.Scope(operation: endpoint.operation.name, principal: principal.arn, parameters: parameters)
     }

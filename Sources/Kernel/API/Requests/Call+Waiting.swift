@@ -3,10 +3,10 @@ package import NIOCore
 package import State
 
 extension Call {
-    /// Runs a query on this node's state now, and again when the state has changed, until it finds something.
+    /// Runs a query on this node's state now, and again after state changes, until it returns a value.
     ///
-    /// - Parameter endsWithClient: Whether to give up when the client has gone.
-    /// - Returns: Nil when the time is up, or the client has gone.
+    /// - Parameter endsWithClient: Whether to stop waiting when the client disconnects.
+    /// - Returns: The query's value, or nil if the deadline passes or the client disconnects.
     package func wait<Value: Sendable>(
         until deadline: NIODeadline, endsWithClient: Bool = true, for query: @escaping @Sendable (StateStore) throws -> Value?
     ) throws(APIError) -> Reply<Value?> {
@@ -17,10 +17,12 @@ extension Call {
     }
 }
 
-/// One wait of a call. Sendable: it is only ever used on the event loop of its promise.
+/// The state of one ``Call/wait(until:endsWithClient:for:)``. Sendable because it is only used on its promise's event
+/// loop.
 private final class Waiter<Value: Sendable>: @unchecked Sendable {
-    /// Between two queries: under a stream of writes each commit would else run the query of every call that waits.
-    private static var pause: TimeAmount { .milliseconds(50) }
+    /// The minimum time between two queries. Without it, under a stream of writes every commit would rerun the query of
+    /// every waiting call.
+    private static var queryIntervalMin: TimeAmount { .milliseconds(50) }
 
     private let query: @Sendable (StateStore) throws -> Value?
     private let state: ReplicatedState
@@ -28,7 +30,7 @@ private final class Waiter<Value: Sendable>: @unchecked Sendable {
     /// Nil once the wait has ended.
     private var promise: EventLoopPromise<Value?>?
     private var timeout: Scheduled<Void>?
-    private var endOfPause: Scheduled<Void>?
+    private var intervalTimer: Scheduled<Void>?
     private var clientWatch: ClientPresence.Watch?
     private var commitWatch: Applier.Watch?
 
@@ -37,34 +39,35 @@ private final class Waiter<Value: Sendable>: @unchecked Sendable {
     }
 
     func start(until deadline: NIODeadline, orEndOf client: ClientPresence?) {
-        timeout = eventLoop.scheduleTask(deadline: deadline) { self.look(isLast: true) }
+        timeout = eventLoop.scheduleTask(deadline: deadline) { self.runQuery(isLast: true) }
         // An event loop that shuts down fails its scheduled tasks.
         timeout?.futureResult.whenFailure { _ in self.end(.success(nil)) }
-        clientWatch = client?.whenGone { self.eventLoop.execute { self.end(.success(nil)) } }
-        look(isLast: false)
+        clientWatch = client?.onDisconnect { self.eventLoop.execute { self.end(.success(nil)) } }
+        runQuery(isLast: false)
     }
 
-    private func look(isLast: Bool) {
+    private func runQuery(isLast: Bool) {
         guard promise != nil else { return }
-        // Read before the query, so that a commit during the query or the pause wakes the watch at once.
+        // Read the index before the query, so that a commit during the query or the following pause fires the watch
+        // immediately.
         let seen = state.applier.visibleIndex
         let found = Result { try query(state.store) }
         guard case .success(nil) = found, !isLast else { return end(found) }
-        endOfPause = eventLoop.scheduleTask(in: Self.pause) { self.watch(beyond: seen) }
+        intervalTimer = eventLoop.scheduleTask(in: Self.queryIntervalMin) { self.watch(beyond: seen) }
     }
 
     private func watch(beyond seen: UInt64) {
         guard promise != nil else { return }
-        commitWatch = state.applier.watch(beyond: seen) { self.eventLoop.execute { self.look(isLast: false) } }
+        commitWatch = state.applier.watch(beyond: seen) { self.eventLoop.execute { self.runQuery(isLast: false) } }
     }
 
     private func end(_ result: Result<Value?, any Error>) {
         guard let promise = exchange(&promise, with: nil) else { return }
         timeout?.cancel()
-        endOfPause?.cancel()
+        intervalTimer?.cancel()
         clientWatch?.cancel()
         if let commitWatch { state.applier.cancel(commitWatch) }
-        (timeout, endOfPause, clientWatch, commitWatch) = (nil, nil, nil, nil)
+        (timeout, intervalTimer, clientWatch, commitWatch) = (nil, nil, nil, nil)
         promise.completeWith(result)
     }
 }

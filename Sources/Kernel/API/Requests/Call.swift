@@ -3,78 +3,78 @@ package import HTTPServer
 package import NIOCore
 package import State
 
-/// One call of somebody who is known, or who brings a token, as an operation sees it.
+/// One API request as an operation sees it. The caller is authenticated, or the input carries a token instead.
 ///
-/// Copy-on-write: each later step captures the call, and one reference is cheaper to count than a dozen.
+/// Copy-on-write: each later step captures the call, and retaining one reference is cheaper than retaining a dozen.
 package struct Call: Sendable {
-    private var facts: Facts
+    private var storage: CallStorage
 
-    /// - Parameter request: Signed by `principal`, unless that is nobody in particular.
+    /// - Parameter request: Signed by `principal`, unless that principal is anonymous.
     init(
         _ request: borrowing HTTPRequest, from principal: Principal, to endpoint: Endpoint, at now: Timestamp, on eventLoop: any EventLoop,
         _ services: Services
     ) {
-        facts = Facts(request, from: principal, to: endpoint, at: now, on: eventLoop, services)
+        storage = CallStorage(request, from: principal, to: endpoint, at: now, on: eventLoop, services)
     }
 
-    package var endpoint: Endpoint { facts.endpoint }
-    package var requestID: RequestID { facts.requestID }
-    package var services: Services { facts.services }
-    /// How old the answer may be, if the caller does not insist on the newest state.
-    package var staleRead: StaleRead? { facts.staleRead }
-    /// Where it came from, and what it says of itself: for policies.
-    var source: SocketAddress? { facts.source }
-    package var userAgent: String? { facts.userAgent }
-    package var referer: String? { facts.referer }
-    var client: ClientPresence { facts.client }
-    /// Of a ``LongPoll`` only, which checks it again.
-    var sessionToken: String? { facts.sessionToken }
-    var bodyByteCount: Int { facts.body.byteCount }
+    package var endpoint: Endpoint { storage.endpoint }
+    package var requestID: RequestID { storage.requestID }
+    package var services: Services { storage.services }
+    /// Set if the caller accepts an answer from stale state.
+    package var staleRead: StaleRead? { storage.staleRead }
+    /// The client's address. Policy conditions can use it, as they can `userAgent` and `referer`.
+    var source: SocketAddress? { storage.source }
+    package var userAgent: String? { storage.userAgent }
+    package var referer: String? { storage.referer }
+    var client: ClientPresence { storage.client }
+    /// Kept only for a ``LongPoll``, which checks the token again before it answers.
+    var sessionToken: String? { storage.sessionToken }
+    var bodyByteCount: Int { storage.body.byteCount }
     /// 0 unless the body is an `Upload`.
-    var uploadByteCount: Int { facts.body.uploadByteCount }
-    /// Whether the upload got its turn before it arrived: see ``DroppedUploads``.
-    var hasUploadTurn: Bool { facts.body.hasUploadTurn }
+    var uploadByteCount: Int { storage.body.uploadByteCount }
+    /// Whether the upload got its admission turn before its body arrived; see ``DroppedUploads``.
+    var hasUploadTurn: Bool { storage.body.hasUploadTurn }
 
     package var principal: Principal {
-        get { facts.principal }
-        set { ownFacts().principal = newValue }
+        get { storage.principal }
+        set { uniqueStorage().principal = newValue }
     }
 
     /// The state as the caller's account sees it, with the time and the event loop of the call.
     package var state: AccountView {
-        get { facts.state }
-        set { ownFacts().state = newValue }
+        get { storage.state }
+        set { uniqueStorage().state = newValue }
     }
 
-    /// What the call touches, once its input is read.
+    /// The call's target resource. Set once the input is parsed.
     package var resource: Resource {
-        get { facts.resource }
-        set { ownFacts().resource = newValue }
+        get { storage.resource }
+        set { uniqueStorage().resource = newValue }
     }
 
-    /// The long member, if the body is so long that the input was read without it.
+    /// The large member of an upload, which was left out when the input was parsed.
     package var uploadedMember: (any UploadedMember)? {
-        get { facts.uploadedMember }
-        set { ownFacts().uploadedMember = newValue }
+        get { storage.uploadedMember }
+        set { uniqueStorage().uploadedMember = newValue }
     }
 
-    /// The account of the caller.
-    package var account: AccountID { facts.state.account }
-    /// The node's wall clock when the call came in.
-    package var now: Timestamp { facts.state.now }
+    /// The caller's account.
+    package var account: AccountID { storage.state.account }
+    /// The node's wall-clock time when the call arrived.
+    package var now: Timestamp { storage.state.now }
     package var millisecond: Int64 { now.millisecondsSince1970 }
-    /// Where the call runs, and where its later parts come back to.
-    package var eventLoop: any EventLoop { facts.state.eventLoop }
+    /// The event loop on which the call and its continuations run.
+    package var eventLoop: any EventLoop { storage.state.eventLoop }
 
     @inline(never)
-    private mutating func ownFacts() -> Facts {
-        if !isKnownUniquelyReferenced(&facts) { facts = Facts(copying: facts) }
-        return facts
+    private mutating func uniqueStorage() -> CallStorage {
+        if !isKnownUniquelyReferenced(&storage) { storage = CallStorage(copying: storage) }
+        return storage
     }
 }
 
-/// Sendable: only a ``Call`` that has it alone changes it.
-private final class Facts: @unchecked Sendable {
+/// The copy-on-write storage of a ``Call``. Sendable because it is only mutated while uniquely referenced.
+private final class CallStorage: @unchecked Sendable {
     let endpoint: Endpoint
     let requestID: RequestID
     let services: Services
@@ -85,7 +85,7 @@ private final class Facts: @unchecked Sendable {
     let client: ClientPresence
     let sessionToken: String?
     let body: (byteCount: Int, uploadByteCount: Int, hasUploadTurn: Bool)
-    // No check of exclusive access at run time: they are only ever read or replaced whole.
+    // These properties skip run-time exclusivity checks, since they are only read or replaced as a whole.
     @exclusivity(unchecked) var principal: Principal
     @exclusivity(unchecked) var state: AccountView
     @exclusivity(unchecked) var resource = Resource.any
@@ -111,7 +111,7 @@ private final class Facts: @unchecked Sendable {
         if staleRead != nil { state.isCurrent = true }
     }
 
-    init(copying other: Facts) {
+    init(copying other: CallStorage) {
         (endpoint, requestID, services, client) = (other.endpoint, other.requestID, other.services, other.client)
         (staleRead, source, userAgent, referer) = (other.staleRead, other.source, other.userAgent, other.referer)
         (sessionToken, principal, state, resource) = (other.sessionToken, other.principal, other.state, other.resource)

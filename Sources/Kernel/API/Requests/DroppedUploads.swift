@@ -1,10 +1,11 @@
 internal import Crypto
 internal import Synchronization
 
-/// The hashes of the last ``Upload``s that were signed and found no memory. Safe from any thread.
+/// Remembers the body hashes of recent signed ``Upload``s that were dropped for lack of memory. Thread-safe.
 ///
-/// A signature covers the hash of the body, which clients do not send. But a retry has the same body, so its signature can be checked as soon as
-/// its head is there. If its caller gets a turn, it then takes its memory from uploads that have proved nothing.
+/// A signature covers the body's hash, which clients do not send. A retry has the same body, however, so its signature
+/// can be verified as soon as its headers arrive. If its caller gets a turn, the retry then takes memory from uploads
+/// that are not yet authenticated.
 final class DroppedUploads: Sendable {
     private static let countMax = 64
 

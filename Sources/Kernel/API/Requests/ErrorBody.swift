@@ -3,29 +3,29 @@ internal import HTTPServer
 internal import JSON
 internal import NIOCore
 
-/// The only place where a refusal becomes an HTTP answer.
+/// The only place that turns a refusal into an HTTP response.
 enum ErrorBody {
     /// - Parameters:
-    ///   - format: Of the service that was asked.
-    ///   - id: Stands in XML answers.
-    static func response(to refusal: Refusal, in format: WireFormat, id: RequestID) -> HTTPResponse {
+    ///   - format: The protocol of the requested service.
+    ///   - id: Included in XML responses.
+    static func response(to refusal: Refusal, in format: ServiceProtocol, id: RequestID) -> HTTPResponse {
         switch refusal {
-        case .misdirected(let misdirection): return response(to: misdirection, id: id)
+        case .unroutable(let misdirection): return response(to: misdirection, id: id)
         case .refused(let error): return response(to: error, in: format, id: id)
-        case .unidentified(let failure):
+        case .unauthenticated(let failure):
             var answer =
                 switch format {
-                // With AWS's name, text and status (sigv4.md section 4, rows 7 to 19).
+                // Use AWS's error name, message and status (sigv4.md section 4, rows 7 to 19).
                 case .json: json(ErrorWireForm(status: UInt16(clamping: failure.status), type: failure.type), failure.message)
                 case .rest: rest(ErrorWireForm(status: 403, type: failure.type), failure.message)
                 case .query(_, let namespace): xml(failure.queryForm, failure.queryMessage, namespace: namespace, id: id)
                 }
-            answer.isFromStranger = true
+            answer.isUnauthenticated = true
             return answer
         }
     }
 
-    static func response(to error: APIError, in format: WireFormat, id: RequestID) -> HTTPResponse {
+    static func response(to error: APIError, in format: ServiceProtocol, id: RequestID) -> HTTPResponse {
         switch format {
         case .json: json(error.code.wire, error.message)
         case .rest: rest(error.code.restForm, error.message)
@@ -33,10 +33,10 @@ enum ErrorBody {
         }
     }
 
-    // MARK: Before an operation is known (sigv4.md section 4, rows 1 to 6)
+    // MARK: Routing failures (sigv4.md section 4, rows 1 to 6)
 
-    private static func response(to misdirection: Refusal.Misdirection, id: RequestID) -> HTTPResponse {
-        switch misdirection {
+    private static func response(to routingFailure: Refusal.RoutingFailure, id: RequestID) -> HTTPResponse {
+        switch routingFailure {
         case .noOperation:
             return constant(
                 403, type: xmlType,
@@ -46,7 +46,7 @@ enum ErrorBody {
         case .plainJSON:
             return constant(
                 404, type: "application/json", #"{"Output":{"__type":"com.amazon.coral.service#UnknownOperationException"},"Version":"1.0"}"#)
-        case .noObject: return json(APIError.Code.serialization.wire, nil)
+        case .notJSONObject: return json(APIError.Code.serialization.wire, nil)
         case .unknownTarget: return json(APIError.Code.unknownOperation.wire, nil)
         case .unknownAction(let action, let version):
             guard let action else {
@@ -54,13 +54,13 @@ enum ErrorBody {
             }
             let message = "Could not find operation \(action.prefix(64)) for version \(version.map { $0.prefix(64) } ?? "NO_VERSION_SPECIFIED")"
             return xml(APIError.Code.unknownOperation.queryForm, message, namespace: "", id: id)
-        case .notOffered(let missing): return response(to: missing, id: id)
+        case .unsupported(let missing): return response(to: missing, id: id)
         }
     }
 
-    /// Always with status 400: a client takes a 404 to mean that its resource is gone, and retries after a 5xx.
-    private static func response(to missing: NotOffered, id: RequestID) -> HTTPResponse {
-        let (code, message) = (APIError.Code.unknownOperation, missing.message)
+    /// Always uses status 400: clients take a 404 to mean that their resource is gone, and they retry after a 5xx.
+    private static func response(to unsupported: UnsupportedCall, id: RequestID) -> HTTPResponse {
+        let (code, message) = (APIError.Code.unknownOperation, unsupported.message)
         var writer = XMLWriter()
         func writeError(_ name: String, to xml: inout XMLWriter) {
             xml.element("Error") {
@@ -68,7 +68,7 @@ enum ErrorBody {
                 $0.element("Message", message)
             }
         }
-        switch missing.format {
+        switch unsupported.format {
         case .json: return json(code.wire, message)
         case .restJSON: return rest(code.wire, message)
         case .xml: return xml(code.queryForm, message, namespace: "", id: id)
@@ -83,7 +83,7 @@ enum ErrorBody {
         return HTTPResponse(status: 400, contentType: xmlType, body: writer.finish(), holdsSecrets: false)
     }
 
-    // MARK: Before anybody looks at what a request asks for
+    // MARK: HTTP-level failures
 
     static func response(to failure: HTTPFailure) -> HTTPResponse {
         switch failure {
@@ -94,7 +94,7 @@ enum ErrorBody {
         }
     }
 
-    /// Nothing of what was sent, nothing about this server.
+    /// The response echoes nothing from the request, and reveals nothing about this server.
     static func response(to refusal: HTTPRefusal) -> HTTPResponse {
         let (type, message) =
             switch refusal {
@@ -108,19 +108,20 @@ enum ErrorBody {
         return closing(json(ErrorWireForm(status: refusal.status, type: type), message))
     }
 
-    /// When there is no memory for a request that has not arrived as a whole.
+    /// The response when there is no memory to receive the rest of a request.
     static var overloaded: HTTPResponse {
         closing(json(APIError.Code.serviceUnavailable.wire, "The server is busy."))
     }
 
-    /// In place of a stranger's one more refusal, in the language of that.
+    /// Replaces the refusal of yet another unauthenticated request with a throttling error, in XML if the refusal was
+    /// XML and otherwise in JSON.
     static func throttled(inPlaceOf refusal: HTTPResponse, id: RequestID) -> HTTPResponse {
         let error = APIError.throttled
         guard refusal.contentType == xmlType else { return json(error.code.wire, error.message) }
         return xml(error.code.queryForm, error.message ?? "", namespace: "", id: id)
     }
 
-    /// When a responder failed to make an answer. The reason is the responder's to log.
+    /// The response when a responder fails to produce one. The responder is responsible for logging the cause.
     static var internalFailure: HTTPResponse { json(APIError.internalFailure.code.wire, APIError.internalFailure.message) }
 
     private static func closing(_ response: HTTPResponse) -> HTTPResponse {
@@ -129,11 +130,12 @@ enum ErrorBody {
         return response
     }
 
-    // MARK: Bytes
+    // MARK: Encoding
 
-    /// AWS spells the text `Message` in errors of the service and `message` in those of its front end, and clients read the one or the other:
-    /// Go v2 `Message`, ex_aws `message`, AWS's async Python SDK `Message` for errors of the model and `message` for the rest, to which
-    /// AccessDeniedException belongs. None of them minds a second member, so both go out.
+    /// Encodes a JSON error with both `Message` and `message`. AWS uses `Message` in service errors and `message` in
+    /// front-end errors, and clients differ: Go v2 reads `Message`, and ex_aws reads `message`. AWS's async Python SDK
+    /// reads `Message` for modelled errors and `message` for the rest, including AccessDeniedException. None of them
+    /// rejects the extra member.
     private static func json(_ form: ErrorWireForm, _ message: String?) -> HTTPResponse {
         var json = JSONWriter(capacity: 256)
         json.beginObject()
@@ -146,15 +148,16 @@ enum ErrorBody {
         return HTTPResponse(status: form.status, body: json.finish(), holdsSecrets: false)
     }
 
-    /// Clients of REST services read the name from a header (lambda-api.md 2.2).
+    /// Encodes a REST JSON error. Clients read the error name from a header (lambda-api.md 2.2).
     private static func rest(_ form: ErrorWireForm, _ message: String?) -> HTTPResponse {
         var response = json(form, message)
-        response.contentType = WireFormat.rest.contentType
+        response.contentType = ServiceProtocol.rest.contentType
         response.headers = [HTTPHeader("x-amzn-ErrorType", form.type)]
         return response
     }
 
-    /// Smithy's RPC v2 CBOR, which newer SDKs speak with CloudWatch: a map of three pairs of texts (RFC 8949, section 3.1).
+    /// Encodes an error in Smithy's RPC v2 CBOR, which newer SDKs use for CloudWatch: a map of three string pairs (RFC
+    /// 8949, section 3.1).
     private static func cbor(_ form: ErrorWireForm, _ message: String) -> HTTPResponse {
         var body = ByteBuffer(bytes: [0xA3])
         for text in ["__type", form.type, "Message", message, "message", message] {
@@ -167,7 +170,7 @@ enum ErrorBody {
             holdsSecrets: false)
     }
 
-    /// The form of AWS's Query services (`iam-api.md` 3.3).
+    /// Encodes an error for AWS's Query protocol (`iam-api.md` 3.3).
     private static func xml(_ form: ErrorWireForm, _ message: String, namespace: String, id: RequestID) -> HTTPResponse {
         var xml = XMLWriter()
         xml.element("ErrorResponse", namespace: namespace.isEmpty ? nil : namespace) {
@@ -199,7 +202,7 @@ extension APIError.Code {
     }
 }
 
-// MARK: Names in AWS's Query protocol (`iam-api.md` 3.3)
+// MARK: Error names in AWS's Query protocol (`iam-api.md` 3.3)
 
 extension APIError.Code {
     var queryForm: ErrorWireForm {
@@ -213,7 +216,7 @@ extension APIError.Code {
         case .throttling: ErrorWireForm(status: 400, type: "Throttling")
         case .unknownOperation: ErrorWireForm(status: 400, type: "InvalidAction")
         case .validation: ErrorWireForm(status: 400, type: "ValidationError")
-        // These have one name in every protocol.
+        // These errors have the same name in every protocol.
         case .invalidNextToken, .invalidParameter, .invalidRequest, .limitExceeded, .malformedPolicyDocument, .resourceNotFound, .tooLarge,
             .identity, .service:
             wire

@@ -3,24 +3,25 @@ internal import AuditRecords
 internal import HTTPServer
 internal import NIOCore
 
-/// What is known of a request. It grows from step to step, and is whole when ``APIResponder`` finishes it.
+/// Everything known about a request so far. Each step adds to it, until ``APIResponder`` finishes the request.
 ///
-/// Sendable: the steps of a request follow each other, and only the current one has it. So its members need no check of exclusive access either.
+/// Sendable because the steps run in sequence, and only the current step uses it. For the same reason its properties
+/// skip exclusivity checks.
 final class Exchange: @unchecked Sendable {
     let id: RequestID
     let started = NIODeadline.now()
-    /// Where it came from.
+    /// The client's address.
     let source: SocketAddress?
-    /// What it asks for.
+    /// The requested operation. Set by routing.
     @exclusivity(unchecked) var endpoint: Endpoint?
-    /// Who asks.
+    /// Set once the request is authenticated.
     @exclusivity(unchecked) var caller: Principal?
-    /// What it asks to do that to.
+    /// The target resource. Set once the input is parsed.
     @exclusivity(unchecked) var resource = Resource.any
-    /// How old the answer may be, if the caller does not insist on the newest state.
+    /// Set if the caller accepts an answer from stale state.
     @exclusivity(unchecked) var staleRead: StaleRead?
-    /// Its record, from when the caller is known, on a node with an audit trail.
-    @exclusivity(unchecked) var audit: OpenRecord?
+    /// The audit record. Set once the caller is known, if the node audits calls.
+    @exclusivity(unchecked) var audit: AuditRecordBuilder?
     /// See ``Operation/isEmptyPoll(_:)``.
     @exclusivity(unchecked) var isEmptyPoll = false
 
@@ -29,6 +30,6 @@ final class Exchange: @unchecked Sendable {
         source = request.remoteAddress
     }
 
-    /// What the answer is written in. A request that finds no service is answered in AWS JSON.
-    var format: WireFormat { endpoint?.service.format ?? .json(targetPrefix: "") }
+    /// The protocol of the response. A request that matches no service is answered in AWS JSON.
+    var format: ServiceProtocol { endpoint?.service.format ?? .json(targetPrefix: "") }
 }

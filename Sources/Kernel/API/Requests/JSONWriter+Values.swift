@@ -1,17 +1,17 @@
 package import JSON
 package import State
 
-/// Members that the answers of several services have.
+/// Writers for member types that several services' responses share.
 extension JSONWriter {
-    /// A point in time, in seconds.
+    /// Writes a timestamp, in seconds since 1970.
     package mutating func member(_ name: StaticString, _ time: Timestamp) {
         member(name, millisecondsSince1970: time.millisecondsSince1970)
     }
 
-    /// A UTC day: its first moment (behaviour 1.2).
+    /// Writes a UTC day as the timestamp of its start (behaviour 1.2).
     package mutating func member(_ name: StaticString, _ day: UTCDay) { member(name, day.start) }
 
-    /// Tags as `Key` and `Value`, in their order.
+    /// Writes tags as objects with `Key` and `Value`, in the given order.
     package mutating func member(_ name: StaticString, _ tags: [Tag]) {
         self.name(name)
         beginArray()
@@ -29,7 +29,7 @@ extension JSONWriter {
     }
 }
 
-/// An output that is too small for a type of its own.
+/// An output that a closure writes, for results too small to need their own type.
 package struct PlainOutput: OutputStructure {
     private let members: @Sendable (inout JSONWriter) -> Void
 

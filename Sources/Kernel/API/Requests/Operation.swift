@@ -3,111 +3,117 @@ package import JSON
 package import NIOCore
 package import Policies
 
-/// One operation of a service, described once: name, input, what it touches, rules and output. To add one, write a type that conforms and
-/// name it in its ``Service``.
+/// One operation of a service: its name, input, target resource, rules and output. To add an operation, write a
+/// conforming type and list it in its ``Service``.
 ///
-/// It must say what it touches and what it costs. The defaults are those of a signed write that the ``Authorizer`` decides and that
-/// always gets its record.
+/// Every operation must declare its resource and its cost. The defaults describe a signed write that the ``Authorizer``
+/// authorizes and that is always audited.
 package protocol Operation: SendableMetatype {
     associatedtype Input: InputStructure
     associatedtype Output: Sendable
 
-    /// As requests name it.
+    /// The operation's name in requests.
     static var name: String { get }
 
-    /// As policies name it, behind the service.
+    /// The action's name in policies, without the service prefix.
     static var action: String { get }
 
-    /// What the call does something to: ``Resource/any`` if that is nothing in particular.
+    /// Returns the call's target resource, or ``Resource/any`` if there is no specific one.
     ///
-    /// - Throws: The error for an id that is not well-formed.
+    /// - Throws: The API error for a malformed identifier.
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource
 
-    /// What policies may ask about the input: a condition key that only this operation has (iam.md section 7), or a tag of the request. Nil for
-    /// what the caller left out.
+    /// Returns a policy condition value from the input: an operation-specific key (iam.md section 7), or a request tag.
+    /// Returns nil if the caller omitted it.
     static func condition(_ key: ConditionKey, of input: Input) -> ContextValue?
 
-    /// What the caller must be allowed besides, by what the input asks for.
-    static func alsoNeeds(_ input: Input, _ call: Call) -> [Right]
+    /// Returns the permissions that this input requires in addition to ``action``.
+    static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission]
 
-    /// Carries the operation out, for a caller who may. The input keeps every constraint of its shapes; the operation checks the rules that the
-    /// model does not carry, in the order of behaviour section 4: token, existence, state, meaning.
+    /// Runs the operation for an authorized caller. The input already satisfies its shapes' constraints. The operation
+    /// checks the rules that the model does not express, in the order of behaviour section 4: token, existence, state,
+    /// semantics.
     ///
     /// Runs on the event loop of `call` and must not block.
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output>
 
-    /// The answer's bytes, in the format of the service.
+    /// Encodes the response body in the service's protocol.
     static func encode(_ output: Output, _ call: Call) -> ByteBuffer
 
     /// Runs the operation and encodes its output. Only ``ReadOperation`` replaces the default.
     static func answer(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer>
 
-    /// Whether the operation itself decides who may call it: a role says whom it lets in, and some calls need no permission.
-    static var decidesItself: Bool { get }
+    /// Whether the operation does its own authorization, for example by a role's trust policy, or because it needs no
+    /// permission.
+    static var isSelfAuthorizing: Bool { get }
 
-    /// Whether nobody signs a request for it, because the input itself proves who asks. The operation must decide itself.
+    /// Whether requests are unsigned, because the input itself proves the caller's identity. Requires
+    /// ``isSelfAuthorizing``.
     static var isUnsigned: Bool { get }
 
     /// Whether the operation changes nothing, so that its callers may ask for a ``StaleRead``.
     static var isReadOnly: Bool { get }
 
-    /// Whether it succeeds only by the outcome of one proposal, and has changed nothing when it is refused. Then `apply` checks the ``Permit`` of
-    /// each success, so the call needs no read barrier: see ``Claim/isOptimistic``.
+    /// Whether the operation succeeds only through the outcome of a single proposal, and changes nothing when refused.
+    /// `apply` then checks the ``Permit`` of every success, so the call needs no read barrier; see
+    /// ``AccessRequirement/isOptimistic``.
     static var isOneProposal: Bool { get }
 
-    /// Whether a GET with everything in its query may ask for it, so that the signed URL can be handed on as a token.
-    static var mayBePresigned: Bool { get }
+    /// Whether the operation accepts a GET with all input in the query string, so that the presigned URL can be passed
+    /// on as a token.
+    static var canBePresigned: Bool { get }
 
-    /// Whether its records are those of a read. By default the verb of its name tells, as in CloudTrail.
+    /// Whether calls are audited as reads. By default this follows from the verb in the name, as in CloudTrail.
     static var isRecordedAsRead: Bool { get }
 
-    /// Has the last word on the record of a call that has ended.
-    static func finish(_ record: inout AuditFields)
+    /// Makes final adjustments to the audit record of a finished call.
+    static func finalizeAuditRecord(_ record: inout AuditFields)
 
-    /// Whether a caller without any right could have got as much from this successful call. Such records count against ``RefusalShares``.
-    static func needsNoRight(_ record: AuditFields) -> Bool
+    /// Whether a caller without any permission could have got the same result from this successful call. Such records
+    /// count against the ``RefusalAuditQuota``.
+    static func isUnprivileged(_ record: AuditFields) -> Bool
 
-    /// Whether this answer says no more than that there is no work. Such a call is counted, but neither timed nor put on record.
+    /// Whether the response only says that there is no work. Such a call is counted, but neither timed nor audited.
     static func isEmptyPoll(_ answer: ByteBuffer) -> Bool
 
-    /// Which queue of ``AdmissionControl`` its calls wait in, after the ``Authorizer`` has allowed them.
+    /// Selects the ``AdmissionControl`` queue in which calls wait after the ``Authorizer`` has allowed them.
     static var cost: CostClass { get }
 }
 
 extension Operation {
     package static var action: String { name }
-    package static var decidesItself: Bool { false }
+    package static var isSelfAuthorizing: Bool { false }
     package static var isUnsigned: Bool { false }
     package static var isReadOnly: Bool { false }
     package static var isOneProposal: Bool { false }
-    package static var mayBePresigned: Bool { false }
+    package static var canBePresigned: Bool { false }
     package static var isRecordedAsRead: Bool {
         ["Get", "BatchGet", "Simulate", "List", "Describe", "Validate", "Lookup"].contains(where: name.hasPrefix)
     }
-    package static func finish(_ record: inout AuditFields) {}
-    package static func needsNoRight(_ record: AuditFields) -> Bool { false }
+    package static func finalizeAuditRecord(_ record: inout AuditFields) {}
+    package static func isUnprivileged(_ record: AuditFields) -> Bool { false }
     package static func isEmptyPoll(_ answer: ByteBuffer) -> Bool { false }
     package static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { nil }
-    package static func alsoNeeds(_ input: Input, _ call: Call) -> [Right] { [] }
+    package static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] { [] }
 
     package static func answer(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         try run(input, call).map { output in encode(output, call) }
     }
 }
 
-/// A call whose input is read, ready for a decision about it.
+/// A call whose input is parsed, and that is ready to be authorized.
 struct PreparedCall: Sendable {
     let resource: Resource
     /// See ``Operation/condition(_:of:)``.
     let condition: @Sendable (ConditionKey) -> ContextValue?
-    /// See ``Operation/alsoNeeds(_:_:)``.
-    let alsoNeeds: [Right]
-    /// Takes the call once its ``Call/resource`` is set and its caller may go on.
+    /// See ``Operation/additionalPermissions(_:_:)``.
+    let additionalPermissions: [RequiredPermission]
+    /// Runs the operation. Receives the call once its ``Call/resource`` is set and its caller is authorized.
     let perform: @Sendable (Call) throws(APIError) -> Reply<ByteBuffer>
 }
 
 extension Operation {
-    /// Reads the members of a request and checks them against their shapes.
+    /// Parses a request's members and validates them against their shapes.
     static func prepare(_ body: JSONValue, _ call: Call) throws(APIError) -> PreparedCall {
         var members = Members(body)
         if call.endpoint.service.quotesWholeValues { members.adopt(Problems(quotesWholeValues: true)) }
@@ -116,7 +122,7 @@ extension Operation {
         if let error = members.problems.error { throw error }
         let resource = try resource(of: input, call)
         call.state.audit?.add { call.services.recordedParameters.add(members.taken ?? [], to: &$0) }
-        return PreparedCall(resource: resource, condition: { condition($0, of: input) }, alsoNeeds: alsoNeeds(input, call)) {
+        return PreparedCall(resource: resource, condition: { condition($0, of: input) }, additionalPermissions: additionalPermissions(input, call)) {
             call throws(APIError) in
             guard call.needsTurn else { return try answer(input, call) }
             return try call.inTurn { () throws(APIError) in try answer(input, call) }
@@ -126,11 +132,11 @@ extension Operation {
 
 // MARK: Output
 
-/// What an operation of a service that speaks JSON answers.
+/// The output of an operation that responds in JSON.
 package protocol OutputStructure: Sendable {
     /// Writes the members that have a value. Absent members are left out, never `null` (behaviour 1.2).
     func write(to json: inout JSONWriter)
-    /// About how long the JSON is, in bytes: saves growing the buffer.
+    /// The estimated size of the JSON in bytes, used to avoid growing the buffer.
     var capacityHint: Int { get }
 }
 
@@ -147,7 +153,7 @@ extension OutputStructure {
     }
 }
 
-/// The answer of an operation that has no output shape in its model.
+/// The output of an operation that has no output shape in its model.
 package struct NoOutput: OutputStructure {
     package init() {}
 

@@ -1,6 +1,6 @@
 package import State
 
-/// Why something is not done for the operator: one sentence that says what to do.
+/// The failure of an operator's request, as one sentence that says what to do.
 package struct OperatorError: Error, Equatable, CustomStringConvertible {
     package let description: String
 

@@ -2,25 +2,28 @@ import JSON
 package import NIOCore
 package import State
 
-/// An operation that reads one thing in one synchronous function: it looks up the row, decides, and writes the answer.
+/// An operation that reads one resource in a single synchronous function: it looks up the row, authorizes, and encodes
+/// the response.
 ///
-/// What it decides by and what it answers come from one snapshot of the state, so nothing can change between the two.
+/// Authorization and the response use the same snapshot of the state, so nothing can change between them.
 package protocol ReadOperation: Operation where Output == ByteBuffer {
-    /// Whose pending changes the read waits for; nil for all changes. The call's ``Call/resource`` is set.
+    /// Returns the resource whose pending changes the read waits for, or nil to wait for all changes. The call's
+    /// ``Call/resource`` is already set.
     static func key(of input: Input, _ call: Call) -> ResourceKey?
 
-    /// Runs as the body of ``Authorizer/read(_:_:discarding:_:)``. It must ask `rights` before it tells anything, also that a thing is missing.
+    /// Runs as the body of ``Authorizer/read(_:_:discarding:_:)``. It must check `rights` before it reveals anything,
+    /// even that the resource is missing.
     static func read(_ input: Input, _ call: Call, _ rights: CallerRights) throws(APIError) -> ByteBuffer
 }
 
 extension ReadOperation {
     package static var cost: CostClass { .light }
     package static var isReadOnly: Bool { true }
-    package static var decidesItself: Bool { true }
+    package static var isSelfAuthorizing: Bool { true }
 
     package static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         let (authorizer, key) = (call.services.authorizer, key(of: input, call))
-        let answer = try authorizer.readAtOnce(key, call, discarding: JSONWriter.wipe) { call, rights throws(APIError) in
+        let answer = try authorizer.readWithoutWaiting(key, call, discarding: JSONWriter.wipe) { call, rights throws(APIError) in
             try read(input, call, rights)
         }
         if let answer { return .now(answer) }

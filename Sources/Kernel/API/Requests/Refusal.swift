@@ -1,41 +1,41 @@
 internal import Access
 
-/// Why a request is not done, by the step that says so.
+/// Why a request failed, classified by the step that rejected it.
 enum Refusal: Error {
-    /// It names no operation here.
-    case misdirected(Misdirection)
-    /// Nobody knows who signed it.
-    case unidentified(AuthenticationFailure)
-    /// It is not well-formed, not allowed or not possible.
+    /// The request matches no operation.
+    case unroutable(RoutingFailure)
+    /// The request's signature could not be verified.
+    case unauthenticated(AuthenticationFailure)
+    /// The request is malformed, not allowed, or cannot be carried out.
     case refused(APIError)
 
-    /// What is wrong with the way to an operation; the answers are those of AWS's front end (sigv4.md section 4, rows 1 to 6).
-    enum Misdirection {
-        /// No operation can be read out of the request at all.
+    /// Why routing found no operation. The responses match those of AWS's front end (sigv4.md section 4, rows 1 to 6).
+    enum RoutingFailure {
+        /// The request names no operation at all.
         case noOperation
-        /// The content type speaks another protocol.
+        /// The content type belongs to another protocol.
         case otherProtocol
-        /// `application/json` is another protocol of AWS's front end.
+        /// The content type is `application/json`, which AWS's front end treats as a separate protocol.
         case plainJSON
-        /// The body is no JSON object.
-        case noObject
+        /// The body is not a JSON object.
+        case notJSONObject
         case unknownTarget
-        /// A form whose `Action` no service has in that `Version`.
+        /// No service has the form's `Action` in that `Version`.
         case unknownAction(String?, version: String?)
-        /// One of the above, from an AWS client that asks for something that AWS has.
-        case notOffered(NotOffered)
+        /// One of the above, where an AWS client calls something that AWS has and Conclave does not.
+        case unsupported(UnsupportedCall)
     }
 
-    /// What a step of any sort failed with.
+    /// Converts an error from any step.
     init(_ error: any Error) { self = error as? Refusal ?? .refused(APIError(error)) }
 
-    /// The error's name, for counts and the log.
+    /// The error's name, for counters and the log.
     var type: String {
         switch self {
-        case .misdirected(.noOperation): "AccessDeniedException"
-        case .misdirected(.noObject): "SerializationException"
-        case .misdirected: "UnknownOperationException"
-        case .unidentified(let failure): failure.type
+        case .unroutable(.noOperation): "AccessDeniedException"
+        case .unroutable(.notJSONObject): "SerializationException"
+        case .unroutable: "UnknownOperationException"
+        case .unauthenticated(let failure): failure.type
         case .refused(let error): error.code.wire.type
         }
     }

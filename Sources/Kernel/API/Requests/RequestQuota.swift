@@ -3,17 +3,18 @@ package import State
 internal import Synchronization
 internal import Threads
 
-/// So many requests a second may a user or a role make at this node, so that one program that runs wild does not slow the others down.
+/// Limits the requests per second of each user or role on this node, so that one runaway program does not slow down the
+/// others.
 ///
-/// The root of an account has no limit: whoever mends things with it shall not be kept from that. Nor have strangers, who would take each other's
-/// share; wrong tries slow their connections down. Safe from any thread.
+/// An account's root is exempt, so that it can always be used for repairs. Unauthenticated callers are exempt too,
+/// because they would use up each other's quota; failed attempts throttle their connections instead. Thread-safe.
 package final class RequestQuota: Sendable {
-    /// Of one user or role: all sessions of a role count together.
+    /// The request counter of one user or role. All sessions of a role share it.
     private final class Count: Sendable {
-        /// The second in the upper half, and its requests in the lower.
+        /// The upper 32 bits hold the current second, and the lower 32 bits its request count.
         private let state = Atomic<UInt64>(0)
 
-        /// - Returns: How many requests that second has with this one.
+        /// - Returns: The number of requests in that second, including this one.
         func add(in second: UInt32) -> Int {
             var old = state.load(ordering: .relaxed)
             while true {
@@ -25,13 +26,13 @@ package final class RequestQuota: Sendable {
         }
     }
 
-    /// 0: no limit.
+    /// 0 means no limit.
     private let perSecondMax: Int
     private let counts = SharedCache<String, Count>(countMax: 16_384)
 
     init(perSecondMax: Int) { self.perSecondMax = perSecondMax }
 
-    /// Counts a request of that caller.
+    /// Counts a request, and returns whether the caller is within its limit.
     package func admits(_ caller: Principal, at now: Timestamp) -> Bool {
         guard perSecondMax > 0 else { return true }
         switch caller.kind {

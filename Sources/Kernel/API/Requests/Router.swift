@@ -4,20 +4,20 @@ internal import Encodings
 internal import HTTPServer
 internal import Policies
 
-/// An operation as requests find it.
+/// A routable operation, with the data that the request path precomputes for it.
 package final class Endpoint: Sendable {
     let service: Service
     package let operation: any Operation.Type
-    /// The same, if it is one.
+    /// `operation`, if it is a ``RESTOperation``.
     let rest: (any RESTOperation.Type)?
-    /// As policies name it: `secretsmanager:GetSecretValue`.
+    /// The action as written in policies, such as `secretsmanager:GetSecretValue`.
     package let action: String
-    /// The same, ready for a decision.
-    let right: Action
-    /// Tells who signed a request for it.
+    /// `action`, parsed for policy evaluation.
+    let policyAction: Action
+    /// Verifies the signatures of requests to this endpoint.
     let verifier: RequestVerifier
     let counts: RequestCounts
-    /// What the record of each call begins with.
+    /// The fields that every call's audit record starts with.
     let auditFields: AuditFields
     /// Whether the operation is a ``ReadOperation``.
     let isSynchronousRead: Bool
@@ -32,20 +32,21 @@ package final class Endpoint: Sendable {
         self.counts = counts
         auditFields = AuditFields(operation, of: service)
         action = "\(service.name):\(operation.action)"
-        right = Action(action)
+        policyAction = Action(action)
         rest = operation as? any RESTOperation.Type
     }
 }
 
-/// Finds the operation that a request names: all that can be said of it without knowing who sends it (sigv4.md section 4, rows 1 to 6).
+/// Finds the operation that a request names, using only checks that need no authentication (sigv4.md section 4, rows 1
+/// to 6).
 struct Router: Sendable {
-    /// By what the header says, which has one to four endpoints of a length.
+    /// The endpoints, bucketed by the length of their `X-Amz-Target` value. A bucket in use holds one to four.
     private var byTargetByteCount: [[(target: [UInt8], endpoint: Endpoint)]] = []
     private var byAction: [String: Endpoint] = [:]
     private var byPath: [Endpoint] = []
     private let offered: [Service]
 
-    /// - Parameter verifier: Makes what checks the signatures for a service, by its signing name.
+    /// - Parameter verifier: Creates the signature verifier for a service, given its signing name.
     init(_ services: Services, counters: RequestCounters, verifier: (String) -> RequestVerifier) {
         offered = services.offered
         let actions = offered.flatMap { service in service.operations.map { "\(service.name):\($0.name)" } }
@@ -56,7 +57,7 @@ struct Router: Sendable {
             verifiers[service.name] = verifier
             for operation in service.operations {
                 let endpoint = Endpoint(service, operation, verifier, counters.counts(of: operation, in: service))
-                if let prefix = service.otherTargetPrefix { add(endpoint, target: Array((prefix + operation.name).utf8)) }
+                if let prefix = service.alternateTargetPrefix { add(endpoint, target: Array((prefix + operation.name).utf8)) }
                 switch service.format {
                 case .json(let prefix): add(endpoint, target: Array((prefix + operation.name).utf8))
                 case .query(let version, _): byAction[Self.key(operation.name, version)] = endpoint
@@ -73,7 +74,7 @@ struct Router: Sendable {
 
     private static func key(_ action: String, _ version: String) -> String { "\(action) \(version)" }
 
-    /// The operation that a value of `X-Amz-Target` names. Case matters.
+    /// Returns the endpoint for an `X-Amz-Target` value. The match is case-sensitive.
     func endpoint(target: RawSpan) -> Endpoint? {
         guard target.byteCount < byTargetByteCount.count else { return nil }
         return target.withUnsafeBytes { bytes in
@@ -81,71 +82,72 @@ struct Router: Sendable {
         }
     }
 
-    /// Whether the path begins like that of an operation with an ``UploadedMember``.
+    /// Whether the path starts with the route prefix of an operation that has an ``UploadedMember``.
     func takesUpload(at path: RawSpan) -> Bool {
         path.withUnsafeBytes { path in
-            byPath.lazy.compactMap(\.rest).contains { $0.uploadedMember != nil && path.starts(with: $0.route.fixedStart.utf8) }
+            byPath.lazy.compactMap(\.rest).contains { $0.uploadedMember != nil && path.starts(with: $0.route.literalPrefix.utf8) }
         }
     }
 
     func route(_ request: borrowing HTTPRequest) throws(Refusal) -> Endpoint {
         do throws(Refusal) { return try endpoint(of: request) } catch {
-            guard case .misdirected(let misdirection) = error, let missing = NotOffered(request, misdirection, among: offered) else { throw error }
-            throw .misdirected(.notOffered(missing))
+            guard case .unroutable(let routingFailure) = error, let missing = UnsupportedCall(request, routingFailure, among: offered) else { throw error }
+            throw .unroutable(.unsupported(missing))
         }
     }
 
     private func endpoint(of request: borrowing HTTPRequest) throws(Refusal) -> Endpoint {
         let isRoot = request.pathIs("/") || request.withBytes { request.layout.isRootPath(in: $0) }
         if request.methodIs("GET"), isRoot, let endpoint = presigned(request) { return endpoint }
-        // Row 1. AWS ignores the path; here nothing but "/" and the paths of REST are endpoints (sigv4.md section 5).
+        // Row 1. AWS ignores the path; Conclave accepts only "/" and the REST routes (sigv4.md section 5).
         guard request.methodIs("POST"), isRoot else { return try endpoint(request.method, path: request.path) }
         let target = request.withHeader("x-amz-target") { self.endpoint(target: $0) }
         // No decompression before authentication.
-        if let isEncoded = request.withHeader("content-encoding", { !Self.isIdentity($0) }), isEncoded { throw .misdirected(.noObject) }
-        // First as every SDK writes it, then with parameters and in capitals.
+        if let isEncoded = request.withHeader("content-encoding", { !Self.isIdentity($0) }), isEncoded { throw .unroutable(.notJSONObject) }
+        // Try the exact spelling that every SDK sends first, then allow parameters and uppercase letters.
         let contentType: ContentType =
             request.headerEquals("content-type", "application/x-amz-json-1.1")
             ? .awsJSON : request.withHeader("content-type") { ContentType($0) } ?? .other
         if contentType == .form, target == nil { return try request.withBody { body throws(Refusal) in try self.endpoint(form: body) } }
         // Row 2.
         if contentType == .form || contentType == .other, request.bodyByteCount > 0 {
-            throw .misdirected(target == nil ? .noOperation : .otherProtocol)
+            throw .unroutable(target == nil ? .noOperation : .otherProtocol)
         }
         let endpoint = target.flatMap { $0 }
         // Rows 3 and 4.
         guard request.withBody({ Self.looksLikeObject($0) }) else {
-            throw .misdirected(endpoint == nil && request.bodyByteCount == 0 ? .unknownTarget : .noObject)
+            throw .unroutable(endpoint == nil && request.bodyByteCount == 0 ? .unknownTarget : .notJSONObject)
         }
         // Row 5.
-        if contentType == .plainJSON { throw .misdirected(.plainJSON) }
+        if contentType == .plainJSON { throw .unroutable(.plainJSON) }
         // Row 6.
-        guard let endpoint else { throw .misdirected(.unknownTarget) }
+        guard let endpoint else { throw .unroutable(.unknownTarget) }
         return endpoint
     }
 
     private func endpoint(_ method: String, path: String) throws(Refusal) -> Endpoint {
         let found = byPath.first { $0.rest?.route.method == method && $0.rest?.route.members(in: path) != nil }
-        guard let found else { throw .misdirected(.noOperation) }
+        guard let found else { throw .unroutable(.noOperation) }
         return found
     }
 
-    /// A call with everything in the query, such as the token by which Vault and Kubernetes learn who somebody is.
+    /// Routes a presigned call, whose input is all in the query string. Vault and Kubernetes use such URLs as tokens to
+    /// identify a caller.
     private func presigned(_ request: borrowing HTTPRequest) -> Endpoint? {
         let endpoint = try? request.withBytes { bytes throws(Refusal) in try self.endpoint(form: bytes.extracting(request.layout.query)) }
-        return endpoint?.operation.mayBePresigned == true ? endpoint : nil
+        return endpoint?.operation.canBePresigned == true ? endpoint : nil
     }
 
     /// The operation that a form names.
     private func endpoint(form: RawSpan) throws(Refusal) -> Endpoint {
         let (action, version) = (QueryForm.value(of: "Action", in: form), QueryForm.value(of: "Version", in: form))
         guard let action, let version, let endpoint = byAction[Self.key(action, version)] else {
-            throw .misdirected(.unknownAction(action, version: version))
+            throw .unroutable(.unknownAction(action, version: version))
         }
         return endpoint
     }
 
-    /// The protocols that the front end tells apart by content type. Parameters, such as a character set, do not count.
+    /// The protocols that the front end distinguishes by content type. Parameters such as the charset are ignored.
     private enum ContentType {
         case awsJSON
         case plainJSON
@@ -166,11 +168,11 @@ struct Router: Sendable {
     }
 
     private static func isIdentity(_ value: RawSpan) -> Bool {
-        // The names of codings know no case (RFC 9110, section 8.4.1).
+        // Content codings are case-insensitive (RFC 9110, section 8.4.1).
         value.withUnsafeBytes { $0.isEmpty || $0.lazy.map(HTTPCharacters.lowercased).elementsEqual("identity".utf8) }
     }
 
-    /// Row 4 without parsing: the first byte that is no blank opens an object, the last one closes it.
+    /// Checks row 4 without parsing: ignoring whitespace, the body must start with `{` and end with `}`.
     private static func looksLikeObject(_ body: RawSpan) -> Bool {
         func isBlank(_ byte: UInt8) -> Bool { byte == 0x20 || byte == 0x0A || byte == 0x0D || byte == 0x09 }
         return body.withUnsafeBytes { bytes in

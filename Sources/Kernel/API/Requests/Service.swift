@@ -1,51 +1,54 @@
 internal import HTTPServer
 internal import JSON
 
-/// One of AWS's services that this port speaks for.
+/// An AWS service that Conclave implements on the API port.
 ///
-/// A capability lists its services. Several capabilities may each bring operations under one name and format. To add an operation, write a type
-/// that conforms to ``Operation`` and name it in its service's list.
+/// Each capability lists its services. Several capabilities may contribute operations under the same name and format.
+/// To add an operation, write a type that conforms to ``Operation`` and add it to its service's list.
 package struct Service: Sendable {
-    /// How the calls of a service that change the state are let in.
-    package enum Writes: Sendable {
-        /// Each waits for the read barrier, and is decided behind it, unless it is an ``Operation/isOneProposal``.
-        case behindBarrier
-        /// The same, but a write of the root does not wait: it names the account as this node knows it, and `apply` refuses it if that is old.
+    /// How a service's write calls are ordered and authorized.
+    package enum WriteMode: Sendable {
+        /// Each write waits for the read barrier and is authorized after it, unless the operation is
+        /// ``Operation/isOneProposal``.
+        case afterBarrier
+        /// Like `afterBarrier`, but the root's writes do not wait. They carry the account revision that this node
+        /// knows, and `apply` rejects them if it is stale.
         case optimistic
-        /// Behind the barrier, and one at a time for each account, because each gives the account a new revision: see ``ChangeQueue``.
-        case inTurn
+        /// Writes wait for the barrier, and run one at a time per account, because each one bumps the account's
+        /// revision; see ``ChangeQueue``.
+        case serialized
     }
 
-    /// In the scope of signatures, and before the colon in the actions of policies: `secretsmanager`.
+    /// The name in a signature's credential scope, and the prefix of policy actions, such as `secretsmanager`.
     package let name: String
-    let format: WireFormat
+    let format: ServiceProtocol
     package let operations: [any Operation.Type]
-    let writes: Writes
+    let writes: WriteMode
     let recorded: RecordedParameters
-    /// Members that are read into memory which is wiped, wherever they stand.
+    /// The members that are parsed into memory that gets wiped, at any nesting depth.
     let secretMembers: [String]
-    /// The components that its operations use, of any capability. A node that lacks one does not start.
+    /// The components that the operations use, from any capability. A node does not start if one is missing.
     let components: [any Component.Type]
-    /// What some SDKs send in place of the format's prefix.
-    let otherTargetPrefix: String?
-    /// Whether validation errors quote a long value whole: see ``Problems/wholeCharactersMax``.
+    /// An alternative `X-Amz-Target` prefix that some SDKs send.
+    let alternateTargetPrefix: String?
+    /// Whether validation errors quote long values in full; see ``Problems/wholeCharactersMax``.
     let quotesWholeValues: Bool
 
     package init(
-        name: String, format: WireFormat, operations: [any Operation.Type], writes: Writes, recorded: RecordedParameters, secretMembers: [String],
-        components: [any Component.Type], otherTargetPrefix: String? = nil, quotesWholeValues: Bool = false
+        name: String, format: ServiceProtocol, operations: [any Operation.Type], writes: WriteMode, recorded: RecordedParameters, secretMembers: [String],
+        components: [any Component.Type], alternateTargetPrefix: String? = nil, quotesWholeValues: Bool = false
     ) {
         (self.name, self.format, self.operations, self.writes) = (name, format, operations, writes)
         (self.recorded, self.secretMembers, self.components) = (recorded, secretMembers, components)
-        (self.otherTargetPrefix, self.quotesWholeValues) = (otherTargetPrefix, quotesWholeValues)
+        (self.alternateTargetPrefix, self.quotesWholeValues) = (alternateTargetPrefix, quotesWholeValues)
     }
 }
 
-/// How a service reads what it is asked, and writes what it answers.
-package enum WireFormat: Sendable {
-    /// AWS JSON 1.1: `X-Amz-Target` names the operation, behind a prefix.
+/// The protocol in which a service reads requests and writes responses.
+package enum ServiceProtocol: Sendable {
+    /// AWS JSON 1.1: `X-Amz-Target` holds the prefix followed by the operation's name.
     case json(targetPrefix: String)
-    /// AWS Query: a form names `Action` and `Version`; the answer is XML of a namespace.
+    /// AWS Query: the request is a form with `Action` and `Version`, and the response is XML in the given namespace.
     case query(version: String, namespace: String)
     /// REST JSON: see ``RESTOperation``.
     case rest
@@ -58,7 +61,8 @@ package enum WireFormat: Sendable {
         }
     }
 
-    /// - Throws: SerializationException for what is not of this format. It does not quote what stood there, which may be a secret.
+    /// - Throws: SerializationException if the body is not in this format. The message never quotes the body, which may
+    ///   contain a secret.
     func read(_ body: RawSpan, secretMembers: [String]) throws(APIError) -> JSONValue {
         switch self {
         case .json, .rest:

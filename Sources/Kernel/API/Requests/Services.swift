@@ -1,10 +1,10 @@
 internal import Keyring
 package import State
 
-/// What the API's operations work with. One for the process; safe from any thread.
+/// The shared dependencies of all API operations. There is one instance per process. Thread-safe.
 package final class Services: Sendable {
     package let state: ReplicatedState
-    /// For work outside of a call.
+    /// Gives access to the state for work that is not part of a call.
     package let handle: StateHandle
     /// The services of all capabilities.
     package let offered: [Service]
@@ -17,16 +17,16 @@ package final class Services: Sendable {
     package let changes: ChangeQueue
     package let quota: RequestQuota
     let longPollQuota: RequestQuota
-    let uses: UseRecorder
+    let lastUses: LastUseRecorder
     /// Nil on a node without an audit trail.
     package let recorder: CallRecorder?
-    /// Whether schedules and waiting periods may be shorter than AWS allows, for trying things out.
+    /// Whether schedules and waiting periods may be shorter than AWS allows, for testing.
     package let takesShortSchedules: Bool
     private let clock: @Sendable () -> Timestamp
 
     /// - Parameters:
-    ///   - requestsPerSecondMax: Of each user and role; 0 for no limit.
-    ///   - watchersMax: Of all callers together.
+    ///   - requestsPerSecondMax: The limit for each user and role; 0 for no limit.
+    ///   - watchersMax: The limit on concurrent watchers, across all callers.
     ///   - clock: The wall clock.
     package init(
         state: ReplicatedState, offering offered: [Service], requestsPerSecondMax: Int = 0, watchersMax: Int = 20_000,
@@ -41,23 +41,23 @@ package final class Services: Sendable {
         recordedParameters = RecordedParameters(joining: offered.map(\.recorded))
         identities = IdentityDirectory(store: state.store, applier: state.applier, signIns: state.components(of: (any SignInRegistry).self).first)
         authorizer = Authorizer(
-            directory: identities, applier: state.applier, claimedSessions: state.components(of: (any ClaimedSessions).self).first)
+            directory: identities, applier: state.applier, runnerSessions: state.components(of: (any RunnerSessionIssuer).self).first)
         changes = ChangeQueue(journal: state.store.journal)
         admission = AdmissionControl(watchersMax: watchersMax)
         quota = RequestQuota(perSecondMax: requestsPerSecondMax)
         longPollQuota = RequestQuota(perSecondMax: requestsPerSecondMax)
-        uses = UseRecorder(state, identities)
+        lastUses = LastUseRecorder(state, identities)
         pageTokens = PageTokens(keyring: state.store.keyring)
         sessionKeys = SessionKeyDirectory(store: state.store, applier: state.applier)
     }
 
-    /// Partition and region of every ARN.
+    /// The partition and region of every ARN.
     package var scope: ARNScope { state.store.scope }
 
-    /// What is done at intervals. Call it about once a second; it does not block.
+    /// Runs periodic work. Call it about once a second; it does not block.
     package func everySecond() {
         for component in state.components { component.everySecond() }
-        uses.flush(at: now())
+        lastUses.flush(at: now())
         admission.everySecond()
     }
 

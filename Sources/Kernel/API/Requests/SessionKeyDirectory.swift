@@ -3,14 +3,16 @@ internal import Keyring
 internal import State
 internal import Threads
 
-/// Issues and opens session tokens under the keys that the replicated state names, so that any node takes any node's tokens.
+/// Issues and decrypts session tokens with the keys from the replicated state, so that every node accepts every other
+/// node's tokens.
 ///
-/// The keys are read again when whose signatures count may have changed (``Applier/accountIndex``). Safe from any thread.
+/// The keys are reloaded whenever the set of valid credentials may have changed (``Applier/accountIndex``).
+/// Thread-safe.
 package final class SessionKeyDirectory: Sendable {
     private final class Loaded: Sendable {
         let keys: SessionKeys
         let tokens: SessionTokens
-        /// Of the state that showed the keys.
+        /// The applied index of the state that the keys were read from.
         let appliedIndex: UInt64
 
         init(keys: SessionKeys, tokens: SessionTokens, appliedIndex: UInt64) {
@@ -29,10 +31,11 @@ package final class SessionKeyDirectory: Sendable {
 
     package func tokens() throws -> SessionTokens {
         let index = applier.accountIndex
-        let known = loaded.withOwn { $0 }
+        let known = loaded.withLocal { $0 }
         if let known, known.appliedIndex >= index { return known.tokens }
         let (keys, appliedIndex) = try store.sessionKeys()
-        // The same object keeps the tokens that it has opened. A new one has none that an ended key has signed.
+        // Reuse the object while the keys are unchanged, because it caches decrypted tokens. A new object starts empty,
+        // so tokens of a revoked key are dropped.
         let tokens = if let known, known.keys == keys { known.tokens } else { makeTokens(keys) }
         let new = Loaded(keys: keys, tokens: tokens, appliedIndex: appliedIndex)
         loaded.forEach { if appliedIndex >= $0?.appliedIndex ?? 0 { $0 = new } }

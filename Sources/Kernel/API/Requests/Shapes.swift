@@ -31,13 +31,13 @@ package struct Constraint {
 package struct StringShape: ScalarShape {
     /// Limits on the number of Unicode scalars, which is what AWS's model counts. `nil` where others judge the text.
     var length: ClosedRange<Int>?
-    var pattern: Pattern?
+    var pattern: ShapePattern?
     /// The only values allowed, in the order that the text names them.
     package var values: [String]?
     /// Whether the value stays out of validation texts.
     package var isSensitive = false
 
-    package init(_ length: ClosedRange<Int>? = nil, pattern: Pattern? = nil, isSensitive: Bool = false) {
+    package init(_ length: ClosedRange<Int>? = nil, pattern: ShapePattern? = nil, isSensitive: Bool = false) {
         self.length = length
         self.pattern = pattern
         self.isSensitive = isSensitive
@@ -88,9 +88,9 @@ package struct StringShape: ScalarShape {
 package struct SecretTextShape: Shape {
     let length: ClosedRange<Int>
     /// Checked on the bytes.
-    let pattern: Pattern?
+    let pattern: ShapePattern?
 
-    package init(length: ClosedRange<Int>, pattern: Pattern? = nil) { (self.length, self.pattern) = (length, pattern) }
+    package init(length: ClosedRange<Int>, pattern: ShapePattern? = nil) { (self.length, self.pattern) = (length, pattern) }
 
     package var placeholder: SecretBytes { SecretBytes(count: 0) { _ in } }
 

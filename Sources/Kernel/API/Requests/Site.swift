@@ -1,24 +1,25 @@
 package import HTTPServer
 package import NIOCore
 
-/// A component that answers paths of its own on the API's port, such as pages for browsers.
+/// A component that serves its own paths on the API port, such as web pages.
 ///
-/// Its requests skip the request path: nobody is identified, authorized or recorded unless the site does that itself.
+/// Its requests bypass the API's request path. They are not authenticated, authorized or audited unless the site does
+/// that itself.
 package protocol Site: Component {
-    /// Called on `eventLoop`, and must not block it. It is never asked about `POST /`.
+    /// Handles a request. It is called on `eventLoop`, and must not block. It is never called for `POST /`.
     ///
-    /// - Returns: Nil for a request that is not the site's.
+    /// - Returns: Nil if this site does not handle the request.
     func answer(_ request: borrowing HTTPRequest, in context: SiteContext, on eventLoop: any EventLoop) -> Answer?
 }
 
-/// What a ``Site`` knows of its node.
+/// The parts of the node that a ``Site`` can use.
 package struct SiteContext: Sendable {
     package let services: Services
-    /// The names and addresses in the certificate that clients see now.
+    /// The names and addresses in the certificate that is currently served to clients.
     package let knownHosts: @Sendable () -> [String]
 }
 
-/// Offers a request to the sites of all capabilities, and then to the API. Safe from any event loop.
+/// Offers each request to the sites of all capabilities, then to the API. Safe to use from any event loop.
 package final class SiteResponder: Responder {
     private let api: APIResponder
     private let context: SiteContext

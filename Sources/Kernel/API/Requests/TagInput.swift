@@ -1,6 +1,6 @@
 package import Policies
 
-/// A tag as it comes in. The model requires neither member.
+/// A tag in a request. AWS's model makes both members optional.
 package struct TagInput: InputStructure {
     package let key: String?
     package let value: String?
@@ -16,7 +16,7 @@ package struct TagInput: InputStructure {
 }
 
 extension [TagInput] {
-    /// `aws:RequestTag/...` and `aws:TagKeys` of a call with these tags.
+    /// Returns the value of `aws:RequestTag/...` or `aws:TagKeys` for a call with these tags.
     package func condition(_ key: ConditionKey) -> ContextValue? {
         switch key {
         case .known(.tagKeys): .texts(compactMap(\.key))

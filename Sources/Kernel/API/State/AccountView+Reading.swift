@@ -3,33 +3,35 @@ package import State
 
 /// Linearizable reads.
 extension AccountView {
-    /// The same, once this node has applied everything that was acknowledged before this call. Who reads more than once waits once.
+    /// Returns this view once the node has applied everything acknowledged before this call. Further reads through the
+    /// returned view skip the barrier.
     package func current() -> Reply<AccountView> {
         if isCurrent { return .now(self) }
-        return .later(cluster.barrier(on: eventLoop).map { passed })
+        return .later(cluster.barrier(on: eventLoop).map { markedCurrent })
     }
 
-    private var passed: AccountView {
+    private var markedCurrent: AccountView {
         var view = self
         view.isCurrent = true
         return view
     }
 
-    /// Runs `body`, a query, once it sees everything that was acknowledged before this call: of one resource, or of all.
+    /// Runs the query `body` once it can see everything acknowledged before this call, for one resource or for all.
     ///
-    /// The common case is at once, on this event loop: the log is not behind and no unfinished write touches the resource.
+    /// Usually it runs immediately on this event loop, because the log is current and no pending write touches the
+    /// resource.
     ///
-    /// - Parameter resource: The one that `body` looks at; `nil` if it looks at many.
+    /// - Parameter resource: The resource that `body` reads; `nil` if it reads many.
     package func read<Value: Sendable>(
         _ resource: ResourceKey?, _ body: @escaping @Sendable (StateStore) throws -> Value
     ) throws(StateFailure) -> Reply<Value> {
         let cluster = cluster
         return try current().flatMap { _ throws(StateFailure) in
-            try visible(resource).map { _ throws(StateFailure) in try cluster.query(body) }
+            try waitUntilVisible(resource).map { _ throws(StateFailure) in try cluster.query(body) }
         }
     }
 
-    private func visible(_ resource: ResourceKey?) -> Reply<Void> {
+    private func waitUntilVisible(_ resource: ResourceKey?) -> Reply<Void> {
         let isVisible = resource.map { cluster.applier.isVisible($0) } ?? cluster.applier.isEverythingVisible
         if isVisible { return .now(()) }
         let promise = eventLoop.makePromise(of: Void.self)

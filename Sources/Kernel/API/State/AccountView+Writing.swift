@@ -2,20 +2,21 @@ internal import Keyring
 internal import NIOCore
 package import State
 
-/// Writes. What `apply` decided is for the caller to look at.
+/// Writes. The caller must check the outcome that `apply` returns.
 extension AccountView {
-    /// Proposes a command. The outcome comes when it is durable and applied. A call with an ``audit`` record must wait for it.
+    /// Proposes a command. The outcome arrives once the command is durable and applied. A call with an ``audit`` record
+    /// must wait for the outcome.
     ///
-    /// - Parameter owner: The account of what it touches, if that is another one.
+    /// - Parameter owner: The account that owns the affected resource, if it is not the caller's.
     package func propose(_ command: Command, in owner: AccountID? = nil) -> Reply<Outcome> {
         var mutation = Mutation(
             account: owner ?? account, at: now, keyTerm: cluster.store.keyring.currentTerm, permit: permit, command: command)
         mutation.origin = audit.map(Origin.init)
-        let write = OpenWrite(mutation: mutation, audit: audit, promise: eventLoop.makePromise())
+        let write = ProposedWrite(mutation: mutation, audit: audit, promise: eventLoop.makePromise())
         if eventLoop.inEventLoop {
-            cluster.batchers(of: eventLoop).writes.pass(write)
+            cluster.batchers(of: eventLoop).writes.enqueue(write)
         } else {
-            cluster.log.propose(mutation, completion: write.conclude)
+            cluster.log.propose(mutation, completion: write.complete)
         }
         return .later(write.promise.futureResult)
     }

@@ -1,16 +1,17 @@
 package import State
 
 extension Call {
-    /// This node's state as it is. Behind ``current()`` it shows all that was acknowledged about accounts.
+    /// This node's state, without a read barrier. After ``current()`` it shows all acknowledged changes to accounts.
     package var store: StateStore { services.state.store }
 
-    /// When the call came in, in seconds since 1970.
+    /// The call's arrival time, in seconds since 1970.
     package var second: Int64 { now.millisecondsSince1970 / 1000 }
 }
 
 extension StateStore {
-    /// A query by somebody who has waited for the state already.
-    package func ask<Value>(_ query: (StateStore) throws -> Value) throws(APIError) -> Value {
+    /// Runs a query without a read barrier, for callers that have already passed one. A failure marks the state as
+    /// possibly damaged.
+    package func runQuery<Value>(_ query: (StateStore) throws -> Value) throws(APIError) -> Value {
         do { return try query(self) } catch {
             suspectDamage()
             var failure = APIError.stateDamaged

@@ -1,15 +1,15 @@
 internal import NIOCore
 internal import Threads
 
-/// A value that each event loop makes for itself at its first use, and finds again without a shared lock.
+/// A value that each event loop creates on first use, and then finds without taking a shared lock.
 struct PerLoop<Value>: Sendable {
     private let values = PerThread<[NIOLoopBound<Value>]>([])
 
-    /// On that event loop.
+    /// Must be called on `eventLoop`.
     func value(of eventLoop: any EventLoop, orMake make: () -> Value) -> Value {
-        if let known = values.withOwn({ $0.first { $0.eventLoop === eventLoop } }) { return known.value }
+        if let known = values.withLocal({ $0.first { $0.eventLoop === eventLoop } }) { return known.value }
         let new = NIOLoopBound(make(), eventLoop: eventLoop)
-        values.withOwn { $0.append(new) }
+        values.withLocal { $0.append(new) }
         return new.value
     }
 }

@@ -3,19 +3,20 @@ package import Logging
 package import NIOCore
 package import State
 
-/// An object that a capability has once on each node, such as a cache. It is made at the start, and found by its final class.
+/// A per-node singleton that a capability provides, such as a cache. It is created at startup, and looked up by its
+/// final class.
 package protocol Component: AnyObject, Sendable {
     /// Called about once a second. It must not block.
     func everySecond()
 }
 
-/// The state of a cluster, as one of its nodes reaches it. Calls read and change it through ``account(_:at:on:)``.
+/// A node's access to the cluster's replicated state. Calls read and change the state through ``account(_:at:on:)``.
 ///
-/// One for the process; safe from any thread.
+/// There is one instance per process. Thread-safe.
 package final class ReplicatedState: Sendable {
     package let store: StateStore
     package let log: any ReplicatedLog
-    /// Tells when a reader sees what has been acknowledged.
+    /// Reports when acknowledged changes are visible to readers.
     package let applier: Applier
     package let logger: Logger
     let components: [any Component]
@@ -26,9 +27,9 @@ package final class ReplicatedState: Sendable {
     typealias Batchers = (reads: ReadBatcher, writes: WriteBatcher)
 
     /// - Parameters:
-    ///   - log: Where writes go. Its applier is `applier`.
-    ///   - components: Of all capabilities, at most one of each class.
-    ///   - logger: For failures of the server's own, such as a record that does not open.
+    ///   - log: The log to which writes are proposed. `applier` must be its applier.
+    ///   - components: The components of all capabilities, at most one per class.
+    ///   - logger: Reports internal failures, such as a record that cannot be decrypted.
     package init(store: StateStore, log: any ReplicatedLog, applier: Applier, components: [any Component], logger: Logger) {
         self.store = store
         self.log = log
@@ -41,35 +42,37 @@ package final class ReplicatedState: Sendable {
 
     func has(_ kind: any Component.Type) -> Bool { componentTypes.contains(ObjectIdentifier(kind)) }
 
-    /// The component of that class. A service names those that it uses in ``Service/components``, so that a missing one is found at the start.
+    /// Returns the component of that class. A service lists the components that it uses in ``Service/components``, so
+    /// that a missing one is detected at startup.
     package func component<Kind: Component>(_ kind: Kind.Type) -> Kind {
-        guard let place = componentTypes.firstIndex(of: ObjectIdentifier(kind)) else { preconditionFailure("no capability makes \(kind)") }
-        return unsafeDowncast(components[place], to: kind)
+        guard let index = componentTypes.firstIndex(of: ObjectIdentifier(kind)) else { preconditionFailure("no capability makes \(kind)") }
+        return unsafeDowncast(components[index], to: kind)
     }
 
-    /// Those that conform to a protocol. Too slow for the path of a read or a write.
+    /// Returns the components that conform to a protocol. Too slow for the read or write path.
     package func components<Kind>(of kind: Kind.Type) -> [Kind] { components.compactMap { $0 as? Kind } }
 
-    /// The state as an account sees it, for one call of the API or one step of a task.
+    /// Returns an account's view of the state, for one API call or one step of a task.
     ///
     /// - Parameters:
-    ///   - now: The node's wall clock.
-    ///   - eventLoop: The caller's; later answers come there.
+    ///   - now: The node's wall-clock time.
+    ///   - eventLoop: The caller's event loop, on which asynchronous results are delivered.
     package func account(_ account: AccountID, at now: Timestamp, on eventLoop: any EventLoop) -> AccountView {
         AccountView(cluster: self, account: account, now: now, eventLoop: eventLoop, isCurrent: log.isReadableNow)
     }
 
-    /// Completes when a read that starts then sees everything that was acknowledged before this call; fails with a ``StateFailure``.
+    /// The read barrier. Completes once a new read would see everything acknowledged before this call, or fails with a
+    /// ``StateFailure``.
     ///
-    /// - Parameter eventLoop: The caller's.
+    /// - Parameter eventLoop: The caller's event loop.
     func barrier(on eventLoop: any EventLoop) -> EventLoopFuture<Void> { batchers(of: eventLoop).reads.pass() }
 
-    /// On that event loop.
+    /// Must be called on `eventLoop`.
     func batchers(of eventLoop: any EventLoop) -> Batchers {
         batchers.value(of: eventLoop) { (ReadBatcher(log: log, eventLoop: eventLoop), WriteBatcher(log: log, eventLoop: eventLoop)) }
     }
 
-    /// Runs a query. What the state itself cannot answer is logged here.
+    /// Runs a query. A failure is logged, and marks the state as possibly damaged.
     package func query<Result>(_ body: (StateStore) throws -> Result) throws(StateFailure) -> Result {
         do {
             return try body(store)

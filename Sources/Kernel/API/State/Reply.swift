@@ -1,12 +1,13 @@
 public import NIOCore
 
-/// An answer that is known now or later. Public for the reason that `Package.swift` gives for `ByteCodec`.
+/// A result that is available either immediately or asynchronously. `Package.swift` explains under `ByteCodec` why this
+/// type is public.
 public enum Reply<Value: Sendable>: Sendable {
     case now(Value)
-    /// On the event loop of whoever asked. Fails with what a step on the way threw.
+    /// Completes on the requester's event loop. Fails with the error that any step threw.
     case later(EventLoopFuture<Value>)
 
-    /// Goes on with the value, now or when it is there.
+    /// Transforms the value, immediately or once it is available.
     @inlinable
     public func map<Next: Sendable, Failure: Error>(
         _ transform: @escaping @Sendable (Value) throws(Failure) -> Next
@@ -17,7 +18,7 @@ public enum Reply<Value: Sendable>: Sendable {
         }
     }
 
-    /// Goes on with the value, to something that may itself take time.
+    /// Transforms the value with a step that may itself be asynchronous.
     @inlinable
     public func flatMap<Next: Sendable, Failure: Error>(
         _ transform: @escaping @Sendable (Value) throws(Failure) -> Reply<Next>
@@ -41,14 +42,14 @@ public enum Reply<Value: Sendable>: Sendable {
         }
     }
 
-    /// Goes another way if the value fails to come.
+    /// Continues with `fallback` if the future fails.
     @inlinable
-    public func recover(_ other: @escaping @Sendable (any Error) throws -> Reply) -> Reply {
+    public func recover(_ fallback: @escaping @Sendable (any Error) throws -> Reply) -> Reply {
         guard case .later(let future) = self else { return self }
         return .later(
             future.flatMapError { [eventLoop = future.eventLoop] error in
                 do {
-                    switch try other(error) {
+                    switch try fallback(error) {
                     case .now(let value): return eventLoop.makeSucceededFuture(value)
                     case .later(let next): return next
                     }

@@ -1,14 +1,14 @@
 package import Requests
 package import State
 
-/// Why the state was not read or changed.
+/// Why a read or write of the state failed.
 package enum StateFailure: Error, Equatable {
-    /// The rules of the state do not allow it.
+    /// The state machine rejected the change.
     case refused(StoreFailure)
-    /// The log did not take it, or cannot say whether it did.
+    /// The log did not accept the request, or the outcome is unknown.
     case log(ProposalFailure)
-    /// The last change is written down, but cannot be shown while the disk is full.
+    /// The last change is in the log, but cannot be made visible while the disk is full.
     case storageFull
-    /// The state does not open: it is damaged, or a key is missing. The log has the reason.
+    /// The state cannot be read, because it is damaged or a key is missing. The node logs the cause.
     case unreadable
 }

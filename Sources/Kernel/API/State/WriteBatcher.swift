@@ -4,58 +4,60 @@ internal import Requests
 internal import State
 internal import Synchronization
 
-/// A mutation, and who waits for its outcome.
-struct OpenWrite: Sendable {
+/// A mutation, and the promise for its outcome.
+struct ProposedWrite: Sendable {
     let mutation: Mutation
-    /// The record of its call.
-    let audit: OpenRecord?
+    /// The audit record of the call that made this write.
+    let audit: AuditRecordBuilder?
     let promise: EventLoopPromise<Outcome>
 
-    @Sendable func conclude(_ result: Result<Outcome, ProposalFailure>) {
+    @Sendable func complete(_ result: Result<Outcome, ProposalFailure>) {
         switch result {
         case .success(let outcome):
             audit?.add { $0.add(outcome, of: mutation.command) }
-            if case .failed = outcome {} else { audit?.isOwed = true }
+            if case .failed = outcome {} else { audit?.isPendingInState = true }
             promise.succeed(outcome)
         case .failure(let failure): promise.fail(StateFailure.log(failure))
         }
     }
 }
 
-/// The writes of one event loop on their way to the log. Those that came in the same turn of the loop go together, and come back together.
+/// Batches one event loop's writes to the log. Writes that arrive in the same loop iteration are proposed together, and
+/// complete together.
 ///
-/// So they share what costs most: each wake-up of a thread, each message, and each sync of the log and of the audit trail. A write that comes alone
-/// waits for nothing, and neither does one that the log refuses.
+/// They share the expensive steps: thread wake-ups, messages, and syncs of the log and the audit trail. A lone write is
+/// not delayed, and a write that the log refuses fails immediately.
 ///
-/// Belongs to its event loop.
+/// Confined to its event loop.
 final class WriteBatcher {
-    /// So many go without waiting for the end of the turn: the log works on them while the loop reads the next.
+    /// A batch of this size is sent before the iteration ends, so that the log works on it while the loop reads further
+    /// requests.
     private static let countMax = 32
 
     private let log: any ReplicatedLog
     private let eventLoop: any EventLoop
-    private var gathering: [OpenWrite] = []
+    private var batch: [ProposedWrite] = []
 
     init(log: any ReplicatedLog, eventLoop: any EventLoop) {
         self.log = log
         self.eventLoop = eventLoop
     }
 
-    func pass(_ write: OpenWrite) {
-        if gathering.isEmpty { eventLoop.assumeIsolated().execute { self.send() } }
-        gathering.append(write)
-        if gathering.count >= Self.countMax { send() }
+    func enqueue(_ write: ProposedWrite) {
+        if batch.isEmpty { eventLoop.assumeIsolated().execute { self.send() } }
+        batch.append(write)
+        if batch.count >= Self.countMax { send() }
     }
 
     private func send() {
-        guard !gathering.isEmpty else { return }
-        let writes = exchange(&gathering, with: [])
-        let outcomes = Outcomes(awaiting: writes.count)
-        log.propose(together: writes.map(\.mutation)) { [eventLoop] place, result in
-            if case .failure = result { writes[place].conclude(result) }
-            guard let all = outcomes.add(try? result.get(), at: place) else { return }
+        guard !batch.isEmpty else { return }
+        let writes = exchange(&batch, with: [])
+        let outcomes = BatchOutcomes(awaiting: writes.count)
+        log.propose(together: writes.map(\.mutation)) { [eventLoop] index, result in
+            if case .failure = result { writes[index].complete(result) }
+            guard let all = outcomes.add(try? result.get(), at: index) else { return }
             eventLoop.execute {
-                for (place, outcome) in all { writes[place].conclude(.success(outcome)) }
+                for (index, outcome) in all { writes[index].complete(.success(outcome)) }
             }
         }
     }
@@ -64,23 +66,23 @@ final class WriteBatcher {
 @available(*, unavailable)
 extension WriteBatcher: Sendable {}
 
-/// Of writes that went together. Safe from any thread.
-private final class Outcomes: Sendable {
-    typealias Known = [(place: Int, outcome: Outcome)]
+/// Collects the outcomes of one batch of writes. Thread-safe.
+private final class BatchOutcomes: Sendable {
+    typealias Results = [(place: Int, outcome: Outcome)]
 
-    private let state: Mutex<(awaitedCount: Int, known: Known)>
+    private let state: Mutex<(awaitedCount: Int, known: Results)>
 
     init(awaiting count: Int) {
-        var known = Known()
+        var known = Results()
         known.reserveCapacity(count)
         state = Mutex((count, known))
     }
 
-    /// - Parameter outcome: Nil for a write that has failed.
-    /// - Returns: All of them, with the last.
-    func add(_ outcome: Outcome?, at place: Int) -> Known? {
+    /// - Parameter outcome: Nil if the write failed.
+    /// - Returns: All outcomes once the last arrives; otherwise nil.
+    func add(_ outcome: Outcome?, at index: Int) -> Results? {
         state.withLock { state in
-            if let outcome { state.known.append((place, outcome)) }
+            if let outcome { state.known.append((index, outcome)) }
             state.awaitedCount -= 1
             return state.awaitedCount == 0 ? state.known : nil
         }

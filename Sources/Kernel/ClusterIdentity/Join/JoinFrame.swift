@@ -2,7 +2,7 @@ internal import ByteCodec
 internal import NIOCore
 internal import TLS
 
-/// What goes over the connection of a join.
+/// A message of the join protocol.
 typealias JoinFrame = WipedFrame<JoinFrameKind>
 
 enum JoinFrameKind: UInt8 {
@@ -11,26 +11,26 @@ enum JoinFrameKind: UInt8 {
     case refusal = 3
     case challenge = 4
     case proof = 5
-    /// A request with a pod's token in the place of a secret.
+    /// A request that carries a pod's service account token instead of a secret.
     case podRequest = 6
 }
 
 extension JoinFrame {
-    /// The bytes to send; wipes `body`.
+    /// Encodes a frame for sending, and wipes `body`.
     static func make(_ kind: JoinFrameKind, body: ByteBuffer) -> ByteBuffer { JoinFrame(kind: kind, body: body).encode() }
 }
 
-/// Puts one frame together, and wipes its body at its own end: the handlers of a join only borrow it.
+/// Assembles a single frame, and wipes its body on deinit. The join handlers only borrow that body.
 struct JoinFrameAssembler: ~Copyable {
     private var frames: WipedFrameAssembler<JoinFrameKind>
     private var frame: JoinFrame?
 
-    /// - Parameter byteCountMax: Longest frame, in bytes behind its length.
+    /// - Parameter byteCountMax: The maximum frame size in bytes, excluding the length prefix.
     init(byteCountMax: Int) { frames = WipedFrameAssembler(byteCountMax: byteCountMax) }
 
     deinit { frame?.body.wipe() }
 
-    /// As ``WipedFrameAssembler/append(_:)``, but it takes no second frame.
+    /// Like ``WipedFrameAssembler/append(_:)``, but rejects any data after the first frame.
     mutating func append(_ part: ByteBuffer) throws(DecodingFailure) -> JoinFrame? {
         guard frame == nil else {
             part.wipe()

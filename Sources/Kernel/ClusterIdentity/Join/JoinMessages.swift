@@ -70,10 +70,10 @@ extension JoinRequest {
             let secret = try reader.secret(max: isOfPod ? JoinProtocol.podTokenBytesMax : JoinToken.secretByteCount)
             guard isOfPod || secret.count == JoinToken.secretByteCount else { throw .unknownValue }
             let certificateRequest = try reader.field(length: .uint32, max: CertificateRequest.byteCountMax)
-            let name = try reader.text(length: .uint32, max: Limits.nodeNameBytesMax)
+            let name = try reader.text(length: .uint32, max: StateLimits.nodeNameBytesMax)
             return JoinRequest(
                 secret: secret, isOfPod: isOfPod, certificateRequest: certificateRequest, name: name.isEmpty ? nil : name, peerAddress: try reader.address(),
-                apiAddress: try reader.address(), version: try reader.text(length: .uint32, max: Limits.nodeVersionBytesMax),
+                apiAddress: try reader.address(), version: try reader.text(length: .uint32, max: StateLimits.nodeVersionBytesMax),
                 sentAt: Timestamp(millisecondsSince1970: try reader.number()))
         }
     }

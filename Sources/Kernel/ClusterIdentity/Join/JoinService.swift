@@ -21,20 +21,20 @@ package struct ClusterJoinService: JoinService {
     private let propose: ClusterProposer
     private let catchUp: @Sendable () async throws -> Void
     private let level: @Sendable () -> FeatureLevel
-    private let pods: PodGate
+    private let pods: PodAuthenticator
     private let logger: Logger
 
     /// - Parameters:
-    ///   - isLost: See ``PodGate``.
+    ///   - isLost: See ``PodAuthenticator``.
     ///   - level: The cluster's, which a new node's program must know.
     ///   - catchUp: Returns when queries of this node's store show all that the cluster has decided before.
     package init(
         store: StateStore, logger: Logger, now: @escaping @Sendable () -> Timestamp, level: @escaping @Sendable () -> FeatureLevel = { .v0_1 },
-        isLost: @escaping @Sendable (NodeID) async -> Bool = { _ in false }, fetchedKeys: FetchedKeys = FetchedKeys(),
+        isLost: @escaping @Sendable (NodeID) async -> Bool = { _ in false }, fetchedKeys: IssuerKeyFetcher = IssuerKeyFetcher(),
         catchUp: @escaping @Sendable () async throws -> Void, propose: @escaping ClusterProposer
     ) {
         self.level = level
-        pods = PodGate(store: store, fetchedKeys: fetchedKeys, logger: logger, isLost: isLost)
+        pods = PodAuthenticator(store: store, keyFetcher: fetchedKeys, logger: logger, isLost: isLost)
         self.catchUp = catchUp
         self.store = store
         self.logger = logger

@@ -1,19 +1,19 @@
 package import Crypto
 
-/// What an operator carries from a cluster to a new node: a secret that lets one node in, and the hash of the cluster's authority, by
-/// which the new node knows whom it tells the secret.
+/// The token that an operator carries from a cluster to a new node. It holds a secret that admits one node, and the
+/// hash of the cluster's CA, with which the new node authenticates the cluster before it sends the secret.
 ///
-/// The cluster keeps no more of it than ``secretHash``.
+/// The cluster stores only ``secretHash``.
 package struct JoinToken: Sendable, CustomStringConvertible, CustomDebugStringConvertible, CustomReflectable {
     private static let text = TokenText(prefix: "conclave-join-v1.")
     /// Length of the secret, in bytes.
     package static let secretByteCount = TokenText.secretByteCount
 
     package let secret: SecretBytes
-    /// SHA-256 of the authority's certificate in DER.
+    /// The SHA-256 hash of the CA certificate in DER.
     package let authority: Digest
 
-    /// A new token for the cluster of that authority.
+    /// Creates a token for the cluster with this CA certificate.
     package static func make(authority: Certificate) -> JoinToken {
         JoinToken(secret: .random(count: secretByteCount), authority: authority.sha256)
     }
@@ -24,9 +24,9 @@ package struct JoinToken: Sendable, CustomStringConvertible, CustomDebugStringCo
         self.authority = authority
     }
 
-    /// Reads the text form, with blanks and line ends around it.
+    /// Parses the text form, ignoring surrounding whitespace.
     ///
-    /// - Returns: nil for anything but what ``text()`` makes.
+    /// - Returns: Nil unless the input is exactly in the form that ``text()`` produces.
     package init?(text: SecretBytes) {
         guard let (secret, authority) = Self.text.read(text) else { return nil }
         self.init(secret: secret, authority: authority)
@@ -35,8 +35,8 @@ package struct JoinToken: Sendable, CustomStringConvertible, CustomDebugStringCo
     /// The text form, to be shown once.
     package func text() -> SecretBytes { Self.text.write(secret, authority) }
 
-    /// SHA-256 of the secret: what is replicated, and looked up. The secret has 256 random bits, so nothing is learnt from how long it
-    /// takes to find its hash.
+    /// The SHA-256 hash of the secret, which the cluster replicates and looks up. The secret has 256 random bits, so
+    /// the timing of the lookup reveals nothing.
     package var secretHash: Digest { SHA256.hash(secret.bytes) }
 
     /// Always `<redacted>`.

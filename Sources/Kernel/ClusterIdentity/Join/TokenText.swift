@@ -1,8 +1,9 @@
 package import Crypto
 internal import Encodings
 
-/// The text of a token that an operator carries from a cluster: a prefix that says what it is good for, and 64 bytes (a secret, and the hash of the
-/// cluster's authority) in base64url without padding (RFC 4648 section 5). Exists as ``SecretBytes`` only.
+/// The text encoding of tokens that an operator carries from a cluster: a prefix that names the token's purpose, then
+/// 64 bytes (a secret and the hash of the cluster's CA) in base64url without padding (RFC 4648 section 5). The text is
+/// only ever held in ``SecretBytes``.
 package struct TokenText {
     private static let digitCount = 86
     package static let secretByteCount = 32
@@ -13,7 +14,8 @@ package struct TokenText {
 
     private var byteCount: Int { prefix.count + Self.digitCount }
 
-    /// Reads a token with blanks and line ends around it; nil for anything but what ``write(_:_:)`` makes.
+    /// Parses a token, ignoring surrounding whitespace. Returns nil unless it is exactly in the form that
+    /// ``write(_:_:)`` produces.
     package func read(_ text: SecretBytes) -> (secret: SecretBytes, authority: Digest)? {
         text.withUnsafeBytes { bytes in
             let isBlank: (UInt8) -> Bool = {

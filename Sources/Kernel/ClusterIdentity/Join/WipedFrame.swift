@@ -2,9 +2,10 @@ package import ByteCodec
 package import NIOCore
 internal import TLS
 
-/// A question or an answer that may hold keys or values: `length (4, big-endian) | kind (1) | body`; the length counts kind and body.
+/// A request or response that may contain keys or secret values: `length (4, big-endian) | kind (1) | body`. The length
+/// covers kind and body.
 ///
-/// The body has storage of its own, which whoever uses it last wipes.
+/// The body has its own storage, which its last user must wipe.
 package struct WipedFrame<Kind: RawRepresentable<UInt8> & Sendable>: Sendable {
     static var headerByteCount: Int { 5 }
 
@@ -16,7 +17,7 @@ package struct WipedFrame<Kind: RawRepresentable<UInt8> & Sendable>: Sendable {
         self.body = body
     }
 
-    /// Header and body in storage of their own, which TLS wipes; wipes `body`.
+    /// Copies the header and body into a new buffer, which the TLS layer wipes later. Wipes `body`.
     package func encode() -> ByteBuffer {
         var frame = ByteBufferAllocator().buffer(capacity: Self.headerByteCount + body.readableBytes)
         frame.writeInteger(UInt32(body.readableBytes + 1))
@@ -27,22 +28,24 @@ package struct WipedFrame<Kind: RawRepresentable<UInt8> & Sendable>: Sendable {
     }
 }
 
-/// Puts frames together from what arrives, one after the other. Copies into storage that never grows, and wipes what it copied from.
+/// Assembles consecutive frames from incoming bytes. It copies them into storage that is never reallocated, and wipes
+/// the source.
 package struct WipedFrameAssembler<Kind: RawRepresentable<UInt8> & Sendable>: ~Copyable {
     private let byteCountMax: Int
     private var header: [UInt8] = []
     private var body: ByteBuffer?
-    private var missing = 0
+    private var remainingByteCount = 0
 
-    /// - Parameter byteCountMax: Longest frame, in bytes behind its length.
+    /// - Parameter byteCountMax: The maximum frame size in bytes, excluding the length prefix.
     package init(byteCountMax: Int) { self.byteCountMax = byteCountMax }
 
     deinit { body?.wipe() }
 
-    /// Takes in `part`, which is wiped, also when this throws.
+    /// Consumes `part` and wipes it, even when throwing.
     ///
-    /// - Returns: The frame, once it is complete; its body is the caller's.
-    /// - Throws: For a length or a kind that cannot be, and for bytes behind a frame: nobody speaks before it has its answer.
+    /// - Returns: The frame, once it is complete. The caller then owns its body.
+    /// - Throws: For an invalid length or kind, and for bytes after the end of a frame, since a peer must wait for the
+    ///   response before it sends more.
     package mutating func append(_ part: ByteBuffer) throws(DecodingFailure) -> WipedFrame<Kind>? {
         defer { part.wipe() }
         var rest = part.readableBytesView
@@ -53,14 +56,14 @@ package struct WipedFrameAssembler<Kind: RawRepresentable<UInt8> & Sendable>: ~C
         if body == nil {
             let count = header.prefix(4).reduce(0) { $0 << 8 | Int($1) }
             guard (1...byteCountMax).contains(count) else { throw .limitExceeded }
-            missing = count - 1
-            body = ByteBufferAllocator().buffer(capacity: missing)
+            remainingByteCount = count - 1
+            body = ByteBufferAllocator().buffer(capacity: remainingByteCount)
         }
         guard let kind = Kind(rawValue: header[4]) else { throw .unknownValue }
-        guard rest.count <= missing else { throw .trailingBytes }
-        missing -= rest.count
+        guard rest.count <= remainingByteCount else { throw .trailingBytes }
+        remainingByteCount -= rest.count
         body?.writeBytes(rest)
-        guard missing == 0, let whole = body else { return nil }
+        guard remainingByteCount == 0, let whole = body else { return nil }
         (header, body) = ([], nil)
         return WipedFrame(kind: kind, body: whole)
     }

@@ -3,21 +3,23 @@ internal import Crypto
 internal import Keyring
 package import Raft
 
-/// Numbers the lives of one node, on disk: each start gets a number that no earlier start had.
+/// Counts a node's starts on disk, so that each start gets a unique incarnation number.
 package enum IncarnationCounter {
     private static let magic = "conclave-incarnation-1"
 
-    /// The number of this life: 1 at the first start, one more at each later one. Durable before it is returned, so a life that used
-    /// its number has it for itself. Call it once per process, with the data directory locked.
+    /// Returns this process's incarnation number: 1 at the first start, then one more at each restart. The number is
+    /// durable before it is returned, so it is never reused. Call this once per process, with the data directory
+    /// locked.
     ///
-    /// - Throws: `KeyringError` with `file` and a sentence, also for a file that is not whole: to begin again at 1 would repeat numbers.
+    /// - Throws: `KeyringError.file` with a message. A damaged file also throws, because restarting at 1 would repeat
+    ///   numbers.
     package static func next(path: String) throws -> Incarnation {
         let number = PrivateFile.exists(path) ? try read(path) + 1 : 1
         try PrivateFile.write(encode(number).span.bytes, to: path)
         return Incarnation(number)
     }
 
-    /// With a checksum behind it.
+    /// Encodes the magic and the number, followed by a checksum.
     private static func encode(_ number: UInt64) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.write(magic, length: .uint32)

@@ -2,9 +2,10 @@ package import Logging
 package import Raft
 package import State
 
-/// The leader's part in an ``AuthorityRotation``: once the operator has ended the first phase, it ends each further one when nobody is awaited.
+/// The leader's part in an ``AuthorityRotation``. After the operator ends the first phase, this task ends each later
+/// phase once all nodes and paired clusters have completed it.
 package struct AuthorityRotator: LeaderTask {
-    private static let pause = Duration.milliseconds(500)
+    private static let pollInterval = Duration.milliseconds(500)
 
     private let member: ClusterMember
     private let logger: Logger
@@ -16,47 +17,47 @@ package struct AuthorityRotator: LeaderTask {
 
     package func run(with handle: StateHandle) async {
         while !Task.isCancelled {
-            do { try await proceed(with: handle) } catch {
+            do { try await advanceIfComplete(with: handle) } catch {
                 if !Task.isCancelled { logger.warning("a step of the authority rotation failed; retrying", metadata: ["error": "\(error)"]) }
             }
-            await handle.rest(Self.pause)
+            await handle.sleep(Self.pollInterval)
         }
     }
 
-    private func proceed(with handle: StateHandle) async throws {
-        guard try member.store.clusterRecord()?.rotation?.phase.endsByItself == true else { return }
-        guard let step = try member.authorityStep(by: try await member.look()), step.phase.endsByItself, step.isComplete else { return }
-        // One that is refused came too late for the state, which the next turn reads again.
+    private func advanceIfComplete(with handle: StateHandle) async throws {
+        guard try member.store.clusterRecord()?.rotation?.phase.endsAutomatically == true else { return }
+        guard let step = try member.authorityStep(by: try await member.refreshView()), step.phase.endsAutomatically, step.isComplete else { return }
+        // A rejected proposal was based on outdated state. The next iteration reads the state again.
         _ = try await handle.propose(step.advance)
     }
 }
 
 extension AuthorityRotation.Phase {
-    /// False for the one that the operator ends.
-    package var endsByItself: Bool { if case .trusting = self { false } else { true } }
+    /// False for the phase that the operator must end.
+    package var endsAutomatically: Bool { if case .trusting = self { false } else { true } }
 }
 
-/// A phase of an ``AuthorityRotation``, and who has not done their part of it.
+/// The current phase of an ``AuthorityRotation``, and the nodes and clusters that have not completed it.
 package struct AuthorityStep: Sendable {
     package let phase: AuthorityRotation.Phase
-    /// A silent node is among them: it may come back, and would be locked out.
-    package let awaitedNodes: [NodeID]
-    package let awaitedClusters: [PairedCluster]
-    /// Ends the phase.
+    /// Includes unreachable nodes, which may come back and would otherwise be locked out.
+    package let pendingNodes: [NodeID]
+    package let pendingClusters: [PairedCluster]
+    /// The command that ends the phase.
     package let advance: State.Command
 
-    package var isComplete: Bool { awaitedNodes.isEmpty && awaitedClusters.isEmpty }
+    package var isComplete: Bool { pendingNodes.isEmpty && pendingClusters.isEmpty }
 }
 
 extension ClusterMember {
-    /// Nil while no rotation runs.
+    /// Returns the progress of the current phase, or nil if no CA rotation is in progress.
     package func authorityStep(by view: ClusterView) throws -> AuthorityStep? {
         guard let registry = try store.clusterRegistry(), let rotation = registry.cluster.rotation else { return nil }
         let members = registry.nodes.filter { $0.state == .active }.map(\.id) + node.board.facts.membership.membership.members
         let done = view.all.filter { $0.authorityThrough == rotation.since }.map { NodeID($0.id) }
         return AuthorityStep(
-            phase: rotation.phase, awaitedNodes: Set(members).subtracting(done).sorted(),
-            awaitedClusters: try store.pairedClusters().filter { !rotation.isConfirmed(by: $0) },
+            phase: rotation.phase, pendingNodes: Set(members).subtracting(done).sorted(),
+            pendingClusters: try store.pairedClusters().filter { !rotation.isConfirmed(by: $0) },
             advance: .cluster(.authority(.advance(from: rotation.since, nextNode: registry.cluster.nextNodeID))))
     }
 }

@@ -1,33 +1,33 @@
 internal import Raft
 
-/// What the voters' clocks say of a time.
+/// The result of checking a time against the voters' clocks.
 package enum ClockVerdict: String, Codable, Sendable {
-    /// It is within five minutes of the clocks of a majority.
+    /// The time is within five minutes of a majority's clocks.
     case confirmed
-    /// Too few voters answer. None of them contradicts it.
+    /// Too few voters respond, but none of them contradicts the time.
     case unconfirmed
-    /// A voter contradicts it, and no voter's clock has a majority: nobody can tell who is right.
+    /// A voter contradicts the time, and no voter's clock has a majority, so the correct time is unknown.
     case disputed
-    /// The majority has another time.
+    /// A majority agrees on a different time.
     case wrong
 
-    /// Whether some clock must be set.
+    /// Whether at least one clock needs to be corrected.
     package var isContradicted: Bool { self == .disputed || self == .wrong }
 }
 
-/// A vote of the voters' wall clocks. Pure.
+/// Compares times against a majority of the voters' wall clocks. It has no side effects.
 ///
-/// A clock or a time is given as an *offset*: milliseconds ahead of this node's monotonic clock. A peer's offset stays true between two of its
-/// answers, whatever happens to this node's wall clock meanwhile.
+/// Clocks and times are given as *offsets*: milliseconds ahead of this node's monotonic clock. A peer's offset
+/// therefore stays valid between its reports, even if this node's wall clock jumps.
 struct ClockTally: Sendable {
-    /// What signed requests and joining tolerate, too.
-    static let differenceMax: Int64 = 300_000
+    /// The tolerated clock skew, in milliseconds. Signed requests and joins tolerate the same.
+    static let skewMax: Int64 = 300_000
 
     var membership = Membership.none
-    /// Of this node, and of the peers that answer.
+    /// The clock offsets of this node and of the peers that respond.
     var offsets: [NodeID: Int64] = [:]
 
-    static func agree(_ one: Int64, _ other: Int64) -> Bool { abs(one - other) <= differenceMax }
+    static func agree(_ one: Int64, _ other: Int64) -> Bool { abs(one - other) <= skewMax }
 
     func verdict(on offset: Int64) -> ClockVerdict {
         if hasMajority(offset) { return .confirmed }
@@ -35,7 +35,7 @@ struct ClockTally: Sendable {
         return voterOffsets.allSatisfy { Self.agree($0, offset) } ? .unconfirmed : .disputed
     }
 
-    /// The clock of a voter that a majority agrees with.
+    /// The offset of a voter's clock that a majority agrees with, if there is one.
     var confirmedOffset: Int64? { voterOffsets.first(where: hasMajority) }
 
     private var voterOffsets: [Int64] { membership.allVoters.compactMap { offsets[$0] } }

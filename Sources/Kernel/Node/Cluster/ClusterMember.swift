@@ -11,49 +11,53 @@ internal import Synchronization
 package import TLS
 internal import Telemetry
 
-/// A node with its links to the others, its place in the registry, and what it does by itself to keep both in order.
+/// A running cluster node: the ``Node`` itself, its links to peers, its registry entry, and the background work that
+/// maintains them.
 ///
-/// Safe from any thread.
+/// Thread-safe.
 package final class ClusterMember: Sendable {
     package struct Configuration: Sendable {
         package var node: NodeSettings
-        /// Who this node is, and the file that says so.
+        /// This node's identity. It is stored in `identityFile`.
         package var identity: NodeIdentity
         package var identityFile: String
-        /// Nil for a keyring that is in memory only, and gets no new keys.
+        /// Nil for an in-memory keyring, which never gets new keys.
         package var keyringFile: String?
-        /// Where the nodes that are known are kept for the next start.
+        /// The file that stores the known nodes across restarts.
         package var knownNodesFile: String
-        /// Where ``UpgradeHold`` is kept for the next start.
+        /// The file that stores the ``UpgradeHold`` across restarts.
         package var upgradeHoldFile: String
-        /// Where a ``LogConflict`` is kept for the next start.
+        /// The file that stores a ``LogConflict`` across restarts.
         package var logConflictFile: String?
-        /// Exists while ``NodeStatus/Integrity/isOutvoted``.
+        /// A marker file that exists while ``NodeStatus/Integrity/isOutvoted`` is true.
         package var outvotedFile: String?
         package var verificationInterval = Duration.seconds(86_400)
-        /// The state must be replaced, and answers no client any more. The node is that whose state the operator has chosen. It may block.
+        /// Called when the state must be replaced and no longer serves clients. `source` is the node whose state the
+        /// operator has chosen, if any. The callback may block.
         package var onDamage: @Sendable (StateDamage, _ source: NodeID?) -> Void = { _, _ in }
-        /// Where peers may be that do not answer at their known addresses.
+        /// The addresses to probe for peers that do not respond at their known addresses.
         package var joinAddresses: [NodeAddress] = []
         package var listenHost: String
         /// 0 lets the system choose.
         package var listenPort: Int
-        /// What other nodes dial; nil for where this node listens.
+        /// The address that other nodes dial; nil to use the listen address.
         package var peerAddress: NodeAddress?
         package var version: String
-        /// What else the listener for nodes serves, by the names of ALPN.
+        /// Additional protocols that the peer listener serves, by ALPN name.
         package var protocols: [String: @Sendable (any Channel) -> EventLoopFuture<Void>] = [:]
-        /// The one of ``protocols`` that is for nodes of other clusters, if there is one.
-        package var guests: GuestProtocol?
-        /// Closes this node for the closing of that number, and says whether it will stay so.
+        /// The entry of ``protocols``, if any, that serves nodes of other clusters.
+        package var crossClusterProtocol: ExternalPeerProtocol?
+        /// Closes this node for the close request with that number, so that it stays sealed until an operator opens it.
+        /// Returns whether that was persisted.
         package var close: @Sendable (UInt64) -> Bool = { _ in false }
-        /// Brings what clients see in line with a phase of an ``AuthorityRotation``, and says whether that is done.
+        /// Updates what clients see for the current phase of an ``AuthorityRotation``. Returns whether the update is
+        /// complete.
         package var updateClients: @Sendable (ClusterRecord) async throws -> Bool = { _ in true }
-        /// Answers what another node asks by ``ClusterMember/askAudit(of:_:)``.
-        package var answerAudit: @Sendable (ByteBuffer) async -> ByteBuffer = { _ in ByteBuffer() }
-        /// Answers ``ClusterMember/askFindings()``, off the event loop.
-        package var answerFindings: @Sendable () -> ByteBuffer = { ByteBuffer() }
-        let fetchedKeys = FetchedKeys()
+        /// Handles another node's ``ClusterMember/queryAudit(of:_:)``.
+        package var auditQueryHandler: @Sendable (ByteBuffer) async -> ByteBuffer = { _ in ByteBuffer() }
+        /// Handles another node's ``ClusterMember/queryFindings()``. Called off the event loop.
+        package var findingsQueryHandler: @Sendable () -> ByteBuffer = { ByteBuffer() }
+        let keyFetcher = IssuerKeyFetcher()
 
         package init(
             node: NodeSettings, identity: NodeIdentity, identityFile: String, knownNodesFile: String, upgradeHoldFile: String, listenHost: String,
@@ -72,39 +76,41 @@ package final class ClusterMember: Sendable {
     }
 
     package let node: Node
-    /// Where this node listens for others.
+    /// The address on which this node listens for peers.
     package let address: SocketAddress
-    /// What the tokens of joining pods are checked with, unless the operator has given the keys.
-    package let fetchedKeys: FetchedKeys
-    let desk: NIOLoopBound<PeerDesk>
+    /// Fetches the keys that verify the tokens of joining pods, unless the operator has configured the keys.
+    package let keyFetcher: IssuerKeyFetcher
+    let peerService: NIOLoopBound<PeerDesk>
     let transport: PeerTransport
     let verifier: StateVerifier
     let store: StateStore
     private let latest: LatestView
-    private let endDiskWatch: @Sendable () -> Void
+    private let stopDiskWatch: @Sendable () -> Void
 
     private init(
-        node: Node, address: SocketAddress, desk: NIOLoopBound<PeerDesk>, transport: PeerTransport, latest: LatestView, store: StateStore,
-        verifier: StateVerifier, fetchedKeys: FetchedKeys, logger: Logger
+        node: Node, address: SocketAddress, peerService: NIOLoopBound<PeerDesk>, transport: PeerTransport, latest: LatestView, store: StateStore,
+        verifier: StateVerifier, keyFetcher: IssuerKeyFetcher, logger: Logger
     ) {
         self.verifier = verifier
-        self.fetchedKeys = fetchedKeys
+        self.keyFetcher = keyFetcher
         self.latest = latest
         self.node = node
-        endDiskWatch = DiskWatch.start(watching: node, into: latest, logger)
+        stopDiskWatch = DiskWatch.start(watching: node, into: latest, logger)
         self.address = address
-        self.desk = desk
+        self.peerService = peerService
         self.transport = transport
         self.store = store
     }
 
-    /// Opens the node's data, listens for peers and calls them.
+    /// Opens the node's data, listens for peers, and connects to them.
     ///
     /// - Parameters:
-    ///   - eventLoop: Where the core and the links live; nothing else should.
-    ///   - fatal: The process must end without another acknowledgement.
-    ///   - ended: The node was removed from the cluster, or stopped for another good reason; the process should end.
-    /// - Throws: As ``Node/start(_:store:eventLoop:logger:listener:fatal:peers:)``; what the system says about the address.
+    ///   - eventLoop: The event loop for the Raft core and the peer links. Nothing else should run on it.
+    ///   - fatal: Called when the process must exit without acknowledging anything more.
+    ///   - ended: Called when the node was removed from the cluster, or stopped for another valid reason. The process
+    ///     should then exit.
+    /// - Throws: The errors of ``Node/start(_:store:eventLoop:logger:listener:fatal:peers:)``, or a system error about
+    ///   the listen address.
     package static func start(
         _ configuration: Configuration, store: StateStore, eventLoop: any EventLoop, logger: Logger,
         fatal: @escaping @Sendable (String) -> Void, ended: @escaping @Sendable (String) -> Void
@@ -141,23 +147,23 @@ package final class ClusterMember: Sendable {
         try await eventLoop.submit { desk.value.begin(listeningAt: address) }.get()
         isStarted = true
         return ClusterMember(
-            node: node, address: address, desk: desk, transport: transport, latest: latest, store: store, verifier: verifier,
-            fetchedKeys: configuration.fetchedKeys, logger: logger)
+            node: node, address: address, peerService: desk, transport: transport, latest: latest, store: store, verifier: verifier,
+            keyFetcher: configuration.keyFetcher, logger: logger)
     }
 
-    /// For work in the cluster's own name, by the wall clock.
+    /// Gives access to the state for work that the cluster does on its own behalf, timed by the wall clock.
     package var handle: StateHandle { node.handle }
 
     // MARK: The registry
 
-    /// Changes the registry of nodes. Returns when the change is applied and visible here.
-    package func change(_ command: State.Command) async throws -> Outcome { try await node.handle.change(command) }
+    /// Changes the node registry. Returns once the change is applied and visible on this node.
+    package func change(_ command: State.Command) async throws -> Outcome { try await node.handle.proposeAndWait(command) }
 
-    /// What this node shows to others now.
-    package func credential() async throws -> Credential { try await node.eventLoop.submit { [desk] in desk.value.shownCredential }.get() }
+    /// Returns the TLS credential that this node currently presents to others.
+    package func credential() async throws -> Credential { try await node.eventLoop.submit { [peerService] in peerService.value.shownCredential }.get() }
 
-    /// The date for a certificate that cannot wait, in seconds since 1970. While no majority has agreed on the time, it is the date of this node's
-    /// own certificate, which a majority once confirmed.
+    /// Returns the issue time for a certificate that cannot wait, in seconds since 1970. Until a majority agrees on the
+    /// time, this is the issue time of this node's own certificate, which a majority once confirmed.
     package func certificateTime() async throws -> Int64 {
         if let now = node.clock.trustedNow { return now.millisecondsSince1970 / 1_000 }
         return ClusterAuthority.issueTime(of: try Certificate(pem: try await credential().certificatePEM))
@@ -167,120 +173,123 @@ package final class ClusterMember: Sendable {
 
     package func podTrust() throws -> PodTrust? { try store.podTrust() }
 
-    /// Whether the state still comes to the layout of the cluster's level.
+    /// Whether the state is still being migrated to the layout of the cluster's feature level.
     package func isMigrating() throws -> Bool { try store.isMigrating() }
 
-    /// This node's own record says what clients should call.
+    /// Publishes the API address for clients in this node's registry record.
     package func announce(apiAddress: NodeAddress) {
-        node.eventLoop.execute { [desk] in desk.value.apiAddress = apiAddress }
+        node.eventLoop.execute { [peerService] in peerService.value.apiAddress = apiAddress }
     }
 
-    // MARK: What is known
+    // MARK: Peer queries
 
-    /// Asks every peer how it stands, and waits until each has answered or failed to.
-    package func look() async throws -> ClusterView {
-        try await node.eventLoop.flatSubmit { [desk] in desk.value.askStatuses().map { desk.value.view() } }.get()
+    /// Requests every peer's status, and returns the resulting view once each request has completed or failed.
+    package func refreshView() async throws -> ClusterView {
+        try await node.eventLoop.flatSubmit { [peerService] in peerService.value.askStatuses().map { peerService.value.view() } }.get()
     }
 
-    /// Tells a peer to close, which takes no majority; see ``Configuration/close``.
+    /// Asks a peer to close, which needs no quorum; see ``Configuration/close``.
     package func close(_ peer: NodeID, closing number: UInt64) async -> Bool {
-        let answer = try? await node.eventLoop.flatSubmit { [desk] in desk.value.ask(peer, .close, ByteBuffer(integer: number)) }.get()
+        let answer = try? await node.eventLoop.flatSubmit { [peerService] in peerService.value.sendRequest(peer, .close, ByteBuffer(integer: number)) }.get()
         return answer?.readableBytes == 1
     }
 
-    /// Asks a peer about its audit trail. One of a release without a trail answers nothing.
-    package func askAudit(of peer: NodeID, _ question: ByteBuffer) async throws -> ByteBuffer {
+    /// Queries a peer's audit trail. A peer whose release has no audit trail returns nothing.
+    package func queryAudit(of peer: NodeID, _ query: ByteBuffer) async throws -> ByteBuffer {
         try await node.eventLoop.flatSubmit { [transport] in
-            transport.request(to: peer, kind: PeerQuestion.audit.rawValue, body: question, timeout: .seconds(20)).map(\.body)
+            transport.request(to: peer, kind: PeerRequestKind.audit.rawValue, body: query, timeout: .seconds(20)).map(\.body)
         }.get()
     }
 
-    /// What needs attention, by the peers that answer.
-    package func askFindings() async throws -> [UInt64: ByteBuffer] {
-        try await node.eventLoop.flatSubmit { [desk] in desk.value.askFindings() }.get()
+    /// Returns the findings of each peer that responds, by node ID.
+    package func queryFindings() async throws -> [UInt64: ByteBuffer] {
+        try await node.eventLoop.flatSubmit { [peerService] in peerService.value.queryFindings() }.get()
     }
 
-    /// As ``DiskWatch`` has last seen it.
+    /// The latest observation of ``DiskWatch``.
     package var isDiskHanging: Bool { latest.isDiskHanging.load(ordering: .relaxed) }
     package var isDiskSlow: Bool { latest.isDiskSlow.load(ordering: .relaxed) }
 
-    /// Asks a peer about the audit trails that it has, beside the messages of the core.
-    package func askAboutCopies(_ peer: NodeID, _ question: ByteBuffer, seconds: Int64) async throws -> ByteBuffer {
+    /// Queries the audit trail copies that a peer holds. The request is sent as bulk traffic, apart from Raft messages.
+    package func queryAuditCopies(_ peer: NodeID, _ query: ByteBuffer, seconds: Int64) async throws -> ByteBuffer {
         try await node.eventLoop.flatSubmit { [transport] in
-            transport.request(to: peer, kind: PeerQuestion.auditCopies.rawValue, body: question, timeout: .seconds(seconds), isBulk: true).map(\.body)
+            transport.request(to: peer, kind: PeerRequestKind.auditCopies.rawValue, body: query, timeout: .seconds(seconds), isBulk: true).map(\.body)
         }.get()
     }
 
-    /// Says how ``askAboutCopies(_:_:seconds:)`` of other nodes is answered from now on.
-    package func answerCopyQuestions(with answer: @escaping @Sendable (ByteBuffer) async -> ByteBuffer) {
-        node.eventLoop.execute { [desk] in desk.value.answerCopyQuestion = answer }
+    /// Sets the handler for other nodes' ``queryAuditCopies(_:_:seconds:)``.
+    package func handleAuditCopyQueries(with answer: @escaping @Sendable (ByteBuffer) async -> ByteBuffer) {
+        node.eventLoop.execute { [peerService] in peerService.value.answerCopyQuestion = answer }
     }
 
-    /// Asks all peers about the clients that ask them for work. Nil stands for a peer that does not answer, or may not know the question.
-    package func askAboutWorkers(_ question: ByteBuffer) async throws -> [ByteBuffer?] {
-        try await node.eventLoop.flatSubmit { [desk] in desk.value.askAboutWorkers(question) }.get()
+    /// Queries all peers about the clients that poll them for work. A nil element stands for a peer that did not
+    /// respond, or may not support this query.
+    package func queryWorkers(_ query: ByteBuffer) async throws -> [ByteBuffer?] {
+        try await node.eventLoop.flatSubmit { [peerService] in peerService.value.queryWorkers(query) }.get()
     }
 
-    /// Says how ``askAboutWorkers(_:)`` of other nodes is answered from now on.
-    package func answerWorkerQuestions(with answer: @escaping @Sendable (ByteBuffer) -> ByteBuffer) {
-        node.eventLoop.execute { [desk] in desk.value.answerWorkerQuestion = answer }
+    /// Sets the handler for other nodes' ``queryWorkers(_:)``.
+    package func handleWorkerQueries(with answer: @escaping @Sendable (ByteBuffer) -> ByteBuffer) {
+        node.eventLoop.execute { [peerService] in peerService.value.answerWorkerQuestion = answer }
     }
 
-    /// What was seen at most a second ago, without waiting; nil in the first second.
+    /// The cached view of the cluster, at most a second old. Nil during the first second.
     package var lastView: ClusterView? { latest.withLock { $0 } }
 
-    /// Hands the leadership over, whoever leads.
+    /// Transfers the leadership, from whichever node currently leads.
     ///
-    /// - Returns: Nil when done, else a sentence.
+    /// - Returns: Nil on success; otherwise an error message.
     package func transferLeadership(to target: NodeID?) async throws -> String? {
-        try await node.eventLoop.flatSubmit { [desk] in desk.value.transferLeadership(to: target) }.get()
+        try await node.eventLoop.flatSubmit { [peerService] in peerService.value.transferLeadership(to: target) }.get()
     }
 
-    /// Whether the cluster stays at its level until the operator says otherwise. Returns when the nodes that answer have heard of it.
+    /// Sets whether the cluster stays at its feature level until the operator releases it. Returns once all responding
+    /// nodes have received the change.
     ///
-    /// - Returns: Nil when done, else a sentence.
+    /// - Returns: Nil on success; otherwise an error message.
     package func holdUpgrade(_ isHeld: Bool) async throws -> String? {
-        let hold = try await node.eventLoop.submit { [desk] in
-            try desk.value.setHold(isHeld)
-            return desk.value.hold.latest
+        let hold = try await node.eventLoop.submit { [peerService] in
+            try peerService.value.setHold(isHeld)
+            return peerService.value.hold.latest
         }.get()
-        // They ask once a second.
+        // Peers pick up the change with their status request, once a second.
         for _ in 0..<25 {
             try await Task.sleep(for: .milliseconds(200))
-            if try await look().others.allSatisfy({ $0.upgradeHold ?? hold == hold }) { return nil }
+            if try await refreshView().others.allSatisfy({ $0.upgradeHold ?? hold == hold }) { return nil }
         }
         return "this node has noted it, but not every other node has heard of it yet; run the command again"
     }
 
-    /// For the leader that has reserved the term; see ``Rekeying``.
+    /// Generates the keys of a key term. Called on the leader that reserved the term; see ``Rekeying``.
     func makeKeys(term: UInt32) async throws {
-        guard let path = try await node.eventLoop.submit({ [desk] in desk.value.configuration.keyringFile }).get() else {
+        guard let path = try await node.eventLoop.submit({ [peerService] in peerService.value.configuration.keyringFile }).get() else {
             throw NodeProblem(description: "this node has no keyring file")
         }
         try store.keyring.makeKeys(term: term, at: path)
     }
 
-    /// Before the node stops: somebody else leads, if somebody else can.
-    package func handOver() async {
+    /// Transfers the leadership away before this node stops, if it leads and another voter exists.
+    package func resignLeadership() async {
         guard node.board.facts.role == .leader, node.board.facts.membership.membership.voters.count > 1 else { return }
-        // Whatever comes of it, the node stops.
-        _ = try? await node.eventLoop.flatSubmit { [desk] in desk.value.handOver(to: nil) }.get()
+        // The node stops whether or not the transfer succeeds.
+        _ = try? await node.eventLoop.flatSubmit { [peerService] in peerService.value.handOver(to: nil) }.get()
     }
 
     package func close() async {
-        endDiskWatch()
+        stopDiskWatch()
         verifier.close()
-        try? await node.eventLoop.submit { [desk] in desk.value.end() }.get()
+        try? await node.eventLoop.submit { [peerService] in peerService.value.end() }.get()
         await transport.shutdown()
         await node.close()
     }
 }
 
 extension Node {
-    /// How long a node must have been silent until another one may take its place without an operator, in seconds: longer than a restart takes.
+    /// How many seconds a node must be silent before another node may replace it without an operator. This is longer
+    /// than a restart takes.
     private static let silenceSeconds = 10
 
-    /// Looks for so long whether a node stays silent for everybody.
+    /// Watches for ``silenceSeconds``, and returns whether the peer stayed unreachable from all nodes.
     func isLost(_ peer: NodeID, by latest: LatestView) async -> Bool {
         for _ in 0..<Self.silenceSeconds {
             let voters = board.facts.membership.membership.allVoters
@@ -291,15 +300,15 @@ extension Node {
     }
 }
 
-/// What was last known of the cluster, for threads other than the node's.
+/// The latest view of the cluster and of the disk's health, for threads other than the node's event loop.
 final class LatestView: Sendable {
-    /// When the node's event loop was last at work, by ``Telemetry/MonotonicClock``.
-    private let beatAt = Atomic<UInt64>(MonotonicClock.nanoseconds)
+    /// When the node's event loop last ticked, by ``Telemetry/MonotonicClock``.
+    private let lastTickAt = Atomic<UInt64>(MonotonicClock.nanoseconds)
     let isDiskHanging = Atomic(false)
     let isDiskSlow = Atomic(false)
 
-    func noteBeat() { beatAt.store(MonotonicClock.nanoseconds, ordering: .relaxed) }
-    var secondsSinceBeat: Double { Double(MonotonicClock.nanoseconds &- beatAt.load(ordering: .relaxed)) / 1e9 }
+    func recordTick() { lastTickAt.store(MonotonicClock.nanoseconds, ordering: .relaxed) }
+    var secondsSinceTick: Double { Double(MonotonicClock.nanoseconds &- lastTickAt.load(ordering: .relaxed)) / 1e9 }
 
     private let view = Mutex<ClusterView?>(nil)
 

@@ -2,32 +2,33 @@ internal import Logging
 internal import Synchronization
 internal import Threads
 
-/// Notices a disk that hangs. It gives no error, and whoever touches it hangs too, the node's event loop included: so this looks on from
-/// outside and touches nothing.
+/// Detects a hung disk. A hung disk returns no error, and blocks every thread that touches it, including the node's
+/// event loop. This watchdog therefore observes from outside, and does no I/O on the disk.
 struct DiskWatch {
     enum Event: Equatable {
-        case hangs, worksAgain
+        case hangs, recovered
     }
 
-    /// How long a disk may take, in seconds.
-    static let silenceMax = 5.0
-    private var looks = 0
+    /// How long the disk may stall, in seconds.
+    static let stallSecondsMax = 5.0
+    private var consecutiveStallCount = 0
 
-    /// Call it once a second.
+    /// Records one sample. Call it once a second.
     ///
-    /// - Parameter silence: How long the node has waited, in seconds.
-    /// - Returns: What has changed. A process that was stopped for a while finds a long silence once, which means nothing.
-    mutating func look(silence: Double) -> Event? {
-        let wasHung = looks >= 2
-        looks = silence > Self.silenceMax ? looks + 1 : 0
-        if looks == 2 { return .hangs }
-        return wasHung && looks == 0 ? .worksAgain : nil
+    /// - Parameter stallSeconds: How long the node has been waiting for the disk.
+    /// - Returns: The change of state, if any. A hang takes two consecutive stalled samples, because a process that was
+    ///   suspended sees one long stall that means nothing.
+    mutating func sample(stallSeconds: Double) -> Event? {
+        let wasHung = consecutiveStallCount >= 2
+        consecutiveStallCount = stallSeconds > Self.stallSecondsMax ? consecutiveStallCount + 1 : 0
+        if consecutiveStallCount == 2 { return .hangs }
+        return wasHung && consecutiveStallCount == 0 ? .recovered : nil
     }
 
-    /// Looks from a thread of its own: the few threads that tasks share may all hang in the state.
+    /// Starts watching on a dedicated thread, because all threads of the shared task pool may be blocked on the state.
     ///
-    /// - Parameter latest: Where the thread notes whether the disk is slow or hangs.
-    /// - Returns: What ends it.
+    /// - Parameter latest: Where the thread publishes whether the disk is slow or hung.
+    /// - Returns: A closure that stops the thread.
     static func start(watching node: Node, into latest: LatestView, _ logger: Logger) -> @Sendable () -> Void {
         let end = WorkQueue<Never>(countMax: 0, byteCountMax: 0)
         let thread = Mutex<WorkerThread?>(WorkerThread("disk watch") { run(until: end, node, latest, logger) })
@@ -39,16 +40,16 @@ struct DiskWatch {
 
     private static func run(until end: WorkQueue<Never>, _ node: Node, _ latest: LatestView, _ logger: Logger) {
         var watch = DiskWatch()
-        var slowWrites = SlowWrites()
+        var slowWrites = SlowWriteTracker()
         while !end.takeAll(waiting: 1_000).isClosed {
             let writeSeconds = node.diskSilence
             slowWrites.sample(writeSeconds)
             latest.isDiskSlow.store(slowWrites.isDiskSlow, ordering: .relaxed)
-            guard let event = watch.look(silence: max(writeSeconds, latest.secondsSinceBeat)) else { continue }
+            guard let event = watch.sample(stallSeconds: max(writeSeconds, latest.secondsSinceTick)) else { continue }
             latest.isDiskHanging.store(event == .hangs, ordering: .relaxed)
             switch event {
             case .hangs: logger.error("the disk hangs; this node serves no clients until the disk works again")
-            case .worksAgain: logger.notice("the disk works again")
+            case .recovered: logger.notice("the disk works again")
             }
         }
     }

@@ -3,33 +3,33 @@ internal import Raft
 internal import Requests
 internal import State
 
-/// Begins the leader's tasks when this node comes to lead, and ends them when it no longer does.
+/// Starts the leader tasks when this node becomes leader, and cancels them when it loses the leadership.
 ///
-/// Belongs to the node's event loop.
+/// Confined to the node's event loop.
 final class LeaderTasks {
     private var tasks: [any LeaderTask] = []
     private var leadership: (term: Term, work: Task<Void, Never>)?
-    /// The work of the last leadership, until it has come to its end.
-    private var ending: Task<Void, Never>?
+    /// The cancelled work of the previous leadership. New work waits for it to finish.
+    private var previousWork: Task<Void, Never>?
 
-    /// What is to be done from now on. Nothing any more, if there are none.
-    func take(_ tasks: [any LeaderTask], on node: Node) {
+    /// Replaces the tasks to run while leading. An empty list stops all of them.
+    func setTasks(_ tasks: [any LeaderTask], on node: Node) {
         self.tasks = tasks
-        end()
-        follow(node)
+        cancelWork()
+        reconcile(node)
     }
 
-    /// Looks whether the node leads, and in which term.
-    func follow(_ node: Node) {
+    /// Starts or cancels the tasks to match the node's current role and term.
+    func reconcile(_ node: Node) {
         let facts = node.board.facts
         let term = facts.role == .leader ? facts.term : nil
         guard term != leadership?.term else { return }
-        end()
+        cancelWork()
         guard let term, !tasks.isEmpty else { return }
-        let log = LeadersLog(node: node, term: term)
-        let state = node.handle.leading(on: log) { [eventLoop = node.eventLoop] in await eventLoop.rest($0) }
-        let work = Task { [tasks, ending] in
-            await ending?.value
+        let log = TermScopedLog(node: node, term: term)
+        let state = node.handle.forLeadership(on: log) { [eventLoop = node.eventLoop] in await eventLoop.rest($0) }
+        let work = Task { [tasks, previousWork] in
+            await previousWork?.value
             await withDiscardingTaskGroup { group in
                 for task in tasks { group.addTask { await task.run(with: state) } }
             }
@@ -37,21 +37,21 @@ final class LeaderTasks {
         leadership = (term, work)
     }
 
-    private func end() {
+    private func cancelWork() {
         guard let leadership else { return }
         leadership.work.cancel()
-        ending = leadership.work
+        previousWork = leadership.work
         self.leadership = nil
     }
 }
 
 extension EventLoop {
-    /// Waits for so long, or until the task is cancelled.
+    /// Sleeps for `duration`, or until the task is cancelled.
     fileprivate func rest(_ duration: Duration) async {
         let end = makePromise(of: Void.self)
         let timer = scheduleTask(in: TimeAmount(duration)) { end.succeed() }
         await withTaskCancellationHandler {
-            // It never fails.
+            // This future never fails.
             try? await end.futureResult.get()
         } onCancel: {
             timer.cancel()
@@ -60,9 +60,9 @@ extension EventLoop {
     }
 }
 
-/// A node's log for the length of one leadership.
-private struct LeadersLog: ReplicatedLog {
-    // Not kept alive by its own tasks.
+/// A view of the node's log that accepts proposals only during one leadership term.
+private struct TermScopedLog: ReplicatedLog {
+    // Weak, so that the node's own tasks do not keep it alive.
     weak let node: Node?
     let term: Term
 

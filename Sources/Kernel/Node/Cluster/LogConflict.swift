@@ -4,10 +4,11 @@ internal import Keyring
 internal import Logging
 internal import Raft
 
-/// The leader's log contradicts an entry that this node had committed, so this node may hold the only copy of confirmed writes.
+/// The leader's log contradicts an entry that this node had committed, so this node may hold the only copy of
+/// acknowledged writes.
 ///
-/// The node stays out of the consensus from then on. A file keeps that over restarts: once the leader has compacted its log, it would send a
-/// snapshot, which shows no conflict and would overwrite those writes.
+/// The node then stays out of consensus. A file preserves this across restarts: once the leader has compacted its log
+/// it would send a snapshot, which reveals no conflict and would overwrite those writes.
 struct LogConflict: Equatable {
     /// The first entry that is known to differ. 0 if the file is unreadable.
     let index: UInt64
@@ -28,15 +29,16 @@ struct LogConflict: Equatable {
 }
 
 extension PeerDesk {
-    /// Called at the start.
+    /// Restores a recorded conflict. Called at startup.
     func restoreConflict() {
         guard let path = configuration.logConflictFile, let known = LogConflict(file: path) else { return }
-        // `cluster recover` has made this node's log the cluster's.
+        // If this node is the only voter, `cluster recover` has made its log authoritative, and the conflict is
+        // resolved.
         if node.board.facts.membership.membership.allVoters == [node.id], unlink(path) == 0 { return }
         leaveConsensus(known)
     }
 
-    /// Called when the core has halted at a conflict.
+    /// Called when the Raft core has halted on a conflict.
     func record(_ conflict: LogConflict) {
         leaveConsensus(conflict)
         do {

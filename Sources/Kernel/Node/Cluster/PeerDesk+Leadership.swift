@@ -4,9 +4,10 @@ internal import Raft
 internal import State
 internal import Synchronization
 
-/// Moves the leadership: on an operator's request, and away from a node whose clock is wrong, whose disk hangs or whose state is not trusted.
+/// Transfers the leadership: at an operator's request, and away from a node whose clock is wrong, whose disk hangs or
+/// whose state is not trusted.
 extension PeerDesk {
-    /// The nodes that should not lead, each with the reason for an operator.
+    /// The nodes that should not lead, each with a reason to show to the operator.
     private var unfitNodes: [NodeID: String] {
         var reasons: [NodeID: String] = [:]
         for status in freshStatuses() where status.isDiskHanging == true {
@@ -21,8 +22,8 @@ extension PeerDesk {
         return reasons
     }
 
-    /// Of the other voters with a confirmed clock and a working disk, the one that has applied most.
-    private var fitSuccessor: NodeID? {
+    /// The voter with the highest applied index, among the other voters that have a confirmed clock and a working disk.
+    private var bestSuccessor: NodeID? {
         let clocks = node.clock.reports
         let voters = node.board.facts.membership.membership.voters
         let candidates = freshStatuses().filter { status in
@@ -32,11 +33,12 @@ extension PeerDesk {
         return candidates.max { $0.applied < $1.applied }.map { NodeID($0.id) }
     }
 
-    /// Called at each beat. A node whose state hangs may still campaign and then hands over: its log may be the only one that can win.
+    /// Called on every tick. A node whose state hangs may still campaign and then hand over, because its log may be the
+    /// only one that can win an election.
     func handOverIfUnfit() {
         guard node.board.facts.role == .leader, !isHandingOver else { return }
         let isUnfit = node.clock.verdict == .wrong || latest.isDiskHanging.load(ordering: .relaxed) || !store.isTrusted
-        guard isUnfit, let successor = fitSuccessor else { return }
+        guard isUnfit, let successor = bestSuccessor else { return }
         isHandingOver = true
         node.transferLeadership(to: successor).assumeIsolated().whenComplete { [self] _ in isHandingOver = false }
     }
@@ -46,14 +48,14 @@ extension PeerDesk {
         if leader == node.id { return handOver(to: target) }
         var body = ByteBuffer()
         if let target { body.writeInteger(target.raw) }
-        return ask(leader, .transferLeadership, body).map { $0.readableBytes == 0 ? nil : String(buffer: $0) }
+        return sendRequest(leader, .transferLeadership, body).map { $0.readableBytes == 0 ? nil : String(buffer: $0) }
             .flatMapErrorThrowing { error in "the leader, node \(leader), does not answer: \(error)" }
     }
 
     func handOver(to target: NodeID?) -> EventLoopFuture<String?> {
         let unfit = unfitNodes
         if let target, let reason = unfit[target] { return node.eventLoop.makeSucceededFuture(reason) }
-        return node.transferLeadership(to: target ?? (unfit.isEmpty ? nil : fitSuccessor)).map { outcome in
+        return node.transferLeadership(to: target ?? (unfit.isEmpty ? nil : bestSuccessor)).map { outcome in
             switch outcome {
             case .done: nil
             case .notLeader: "the leader has just changed; try again"

@@ -3,34 +3,34 @@ internal import NIOCore
 internal import Raft
 internal import State
 
-/// When the cluster's ``FeatureLevel`` rises, and who may hinder it.
+/// Determines when the cluster's ``FeatureLevel`` rises, and manages the operator's hold on it.
 extension PeerDesk {
-    /// What the leader brings the cluster to.
-    var wantedLevel: FeatureLevel {
+    /// The level to which the leader should raise the cluster.
+    var targetLevel: FeatureLevel {
         let known = freshStatuses().map { (NodeID($0.id), FeatureLevel(rawValue: $0.levelMax ?? FeatureLevel.v0_1.rawValue)) }
         let own = (node.id, FeatureLevel(rawValue: configuration.node.raft.featureLevelMax))
         return MembershipPlan.level(
             node.board.facts.membership.membership, known: Dictionary(known + [own]) { _, own in own }, isHeld: hold.latest.isHeld)
     }
 
-    /// The operator speaks.
+    /// Sets or releases the hold at the operator's request.
     ///
-    /// - Throws: When it cannot be kept for the next start; nothing has changed then.
-    func setHold(_ isHeld: Bool) throws { try changeHold { try $0.say(isHeld) } }
+    /// - Throws: If the hold cannot be persisted. In that case nothing changes.
+    func setHold(_ isHeld: Bool) throws { try changeHold { try $0.setHeld(isHeld) } }
 
-    /// Another node says what it has heard of the operator; one of the first release says nothing.
-    func heardHold(_ other: UpgradeHold?) {
+    /// Merges the hold that a peer reports. A peer that runs the first release reports nil.
+    func mergeHold(_ other: UpgradeHold?) {
         guard let other else { return }
         let former = hold.latest
         do {
-            try changeHold { try $0.hear(other) }
+            try changeHold { try $0.merge(other) }
         } catch {
             guard hold.latest != former else { return }
             logger.error("the hold of the upgrade cannot be saved", metadata: ["error": "\(error)"])
         }
     }
 
-    private func changeHold(_ change: (inout KeptHold) throws -> Void) throws {
+    private func changeHold(_ change: (inout UpgradeHoldStore) throws -> Void) throws {
         let wasHeld = hold.latest.isHeld
         defer {
             if hold.latest.isHeld != wasHeld {
@@ -44,10 +44,10 @@ extension PeerDesk {
 }
 
 extension Node {
-    /// Gives a new cluster, which is this node alone, the newest level before anything else is in its log.
+    /// Raises a new single-node cluster to the newest level, before anything else enters its log.
     package func beginAtNewestLevel() async throws {
         while board.featureLevel < .newest {
-            // Refused until the node leads.
+            // The change is refused until the node has become leader.
             _ = try await change(.raiseFeatureLevel(to: FeatureLevel.newest.rawValue)).get()
             try await Task.sleep(for: .milliseconds(5))
         }

@@ -23,7 +23,7 @@ extension PeerDesk {
 
     /// Once a second.
     func renewIfDue() {
-        followAuthority()
+        advanceAuthorityRotation()
         guard !isRenewing, let certificate, CertificateRenewal.isDue(certificate, now: WallClock.seconds) || isSuperseded(certificate) else { return }
         guard let renewal else { return publishNextKey(after: certificate) }
         let unaware = activeNodes(before: renewal.published)
@@ -77,7 +77,7 @@ extension PeerDesk {
         let (node, store, identity) = (node, store, identity)
         renewalStep({
             let key = try PrivateKey.generateP256()
-            let service = RenewalService(store: store, now: { node.clock.now }) { try await node.handle.change($0) }
+            let service = RenewalService(store: store, now: { node.clock.now }) { try await node.handle.proposeAndWait($0) }
             let request = RenewalRequest(certificateRequest: try CertificateRequest.make(for: key))
             switch await service.renew(request, node: identity.node, shownKey: certificate.publicKeySHA256) {
             case .refused(let refusal): throw refusal

@@ -5,9 +5,11 @@ internal import NIOCore
 internal import PeerLinks
 internal import Raft
 
-/// Finds peers at the addresses of the setting `join`. A node that moves tells the peers that it reaches, so this matters when all have moved.
+/// Discovers peers at the addresses in the `join` setting. A node that moves notifies the peers that it can reach, so
+/// discovery matters only when all nodes have moved.
 extension PeerDesk {
-    /// Called every few seconds. With a leader there is no search, since the registry then learns every address.
+    /// Called every few seconds. It does not search while there is a leader, since the registry then learns every
+    /// address.
     func searchPeers() {
         guard !isSearching else { return }
         let links = transport.statistics()
@@ -21,9 +23,9 @@ extension PeerDesk {
         EventLoopFuture.andAllComplete(probes, on: node.eventLoop).assumeIsolated().whenComplete { [self] _ in isSearching = false }
     }
 
-    /// Finds out which of `peers` is at `address`. A failed probe is repeated by the next search.
+    /// Determines which of `peers` is at `address`. The next search retries a failed probe.
     private func probe(_ address: NodeAddress, for peers: [NodeID]) -> EventLoopFuture<Void> {
-        // All but one of the attempts must fail, which is worth no warning.
+        // At most one of the attempts can succeed, so suppress warnings about the others.
         var quiet = logger
         quiet.logLevel = .error
         let found = node.eventLoop.makeFutureWithTask { [identity, quiet, version = configuration.version] in

@@ -28,11 +28,11 @@ extension PeerDesk {
         status.levelMax = configuration.node.raft.featureLevelMax
         status.upgradeHold = hold.latest
         status.rekeyedThrough = rekeyedThrough
-        status.authorityThrough = authority.through
+        status.authorityThrough = authority.completedPhaseIndex
         status.heard = freshStatuses().map(\.id)
         let trail = configuration.node.trail
         // In this order: the index says that the rest follows already.
-        status.auditSwitchIndex = trail.flatMap { $0.recording.isFixed ? nil : $0.recording.followedIndex }
+        status.auditSwitchIndex = trail.flatMap { $0.recording.isForcedOn ? nil : $0.recording.followedIndex }
         status.audit = trail?.recording.isOn != true ? "off" : trail?.isFailing == true ? "failing" : "on"
         return status
     }
@@ -71,7 +71,7 @@ extension PeerDesk {
         let reach = IdentityClaims.Reach(found: node.foundIndex, kept: node.keptIndex)
         let question = StatusQuestion(claim: claim, reach: reach, address: peerAddress)
         let askedAt = BootClock.now
-        let answer = transport.request(to: peer, kind: PeerQuestion.status.rawValue, body: question.encode(), timeout: Self.requestTimeout)
+        let answer = transport.request(to: peer, kind: PeerRequestKind.status.rawValue, body: question.encode(), timeout: Self.requestTimeout)
         let bound = NIOLoopBound(self, eventLoop: node.eventLoop)
         return answer.map { bound.value.heard($0, from: peer, askedAt: askedAt) }
     }
@@ -82,8 +82,8 @@ extension PeerDesk {
         confirmation?.accepted(by: peer)
         guard let status = NodeStatus(decoding: Array(reply.body.readableBytesView)), status.id == peer.raw else { return }
         statuses[peer] = (status, NIODeadline.now())
-        heardHold(status.upgradeHold)
-        heardClock(status.clock, of: peer, askedAt: askedAt)
+        mergeHold(status.upgradeHold)
+        recordPeerClock(status.clock, of: peer, requestedAt: askedAt)
         compareState(with: status)
     }
 
@@ -101,7 +101,7 @@ extension PeerDesk {
             askStatus(of: peer)
         } else {
             statuses[peer] = nil
-            node.clock.note(nil, of: peer)
+            node.clock.recordPeerTime(nil, of: peer)
             claims.release(peer)
             discardRepairImage(for: peer)
         }

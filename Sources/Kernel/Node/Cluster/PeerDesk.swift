@@ -44,7 +44,7 @@ final class PeerDesk: PeerSender {
     let claim: IdentityClaims.Claim
     /// Nil until this node asks for it.
     var confirmation: IdentityConfirmation?
-    var clocks = ClockWatch()
+    var clocks = ClockLogState()
     let startedAt = NIODeadline.now()
     private var beat: RepeatedTask?
     private var beats = 0
@@ -62,8 +62,8 @@ final class PeerDesk: PeerSender {
     var isBeingReplaced = false
     /// The peers for whose repair an image is being made.
     var pendingImagePeers: Set<NodeID> = []
-    /// Changed by ``setHold(_:)`` and ``heardHold(_:)`` only.
-    var hold: KeptHold
+    /// Changed by ``setHold(_:)`` and ``mergeHold(_:)`` only.
+    var hold: UpgradeHoldStore
     var isRenewing = false
     var renewal: Renewal?
     var authority = AuthorityProgress()
@@ -94,7 +94,7 @@ final class PeerDesk: PeerSender {
         self.ended = ended
         identity = configuration.identity
         certificate = try? Certificate(pem: identity.certificatePEM)
-        hold = try KeptHold(path: configuration.upgradeHoldFile)
+        hold = try UpgradeHoldStore(path: configuration.upgradeHoldFile)
         claim = IdentityClaims.Claim(incarnation: configuration.node.incarnation.raw, nonce: .random(in: .min ... .max))
         admission = PeerAdmission(ownNode: node.id)
         if let registry = try store.clusterRegistry(), admission.refresh(from: registry) {
@@ -108,16 +108,16 @@ final class PeerDesk: PeerSender {
         }
         let joins = ClusterJoinService(
             store: store, logger: logger, now: { [clock = node.clock] in clock.now }, level: { [board = node.board] in board.featureLevel },
-            isLost: { [weak node, latest] peer in await node?.isLost(peer, by: latest) ?? false }, fetchedKeys: configuration.fetchedKeys,
+            isLost: { [weak node, latest] peer in await node?.isLost(peer, by: latest) ?? false }, fetchedKeys: configuration.keyFetcher,
             catchUp: { [weak node] in try await node?.handle.catchUp() }
         ) {
             [weak node, handler = NIOLoopBound(handler, eventLoop: node.eventLoop)] command in
             guard let node else { throw ProposalFailure.stopping }
             // The new node is given the registry, and finds this node by it.
             if let news = try await node.eventLoop.submit({ handler.value.desk?.ownNews }).get() {
-                _ = try await node.handle.change(.cluster(.updateNode(news)))
+                _ = try await node.handle.proposeAndWait(.cluster(.updateNode(news)))
             }
-            return try await node.handle.change(command)
+            return try await node.handle.proposeAndWait(command)
         }
         let throttle = JoinThrottle()
         transport = try PeerTransport(
@@ -130,19 +130,19 @@ final class PeerDesk: PeerSender {
                         try channel.pipeline.syncOperations.addHandler(JoinServerHandler(service: joins, throttle: throttle, logger: logger))
                     }
                 }
-            ]) { $1 }, guests: configuration.guests, eventLoop: node.eventLoop, logger: logger, handler: handler)
+            ]) { $1 }, guests: configuration.crossClusterProtocol, eventLoop: node.eventLoop, logger: logger, handler: handler)
         handler.desk = self
-        node.clock.follow(.none)
+        node.clock.updateMembership(.none)
     }
 
     private var takesPart: Bool { confirmation?.isGiven ?? false }
 
     func send(_ message: Message) {
-        if takesPart, !startsUnfitCampaign(message) { transport.send(message) }
+        if takesPart, !startsCampaignWithWrongClock(message) { transport.send(message) }
     }
 
     func receive(_ message: Message) {
-        if takesPart, !startsUnfitCampaign(message) { node.receive(message) }
+        if takesPart, !startsCampaignWithWrongClock(message) { node.receive(message) }
     }
 
     // MARK: Beginning and end
@@ -155,7 +155,7 @@ final class PeerDesk: PeerSender {
         restoreOutvoted()
         extendCertificateIfDue()
         linkPeers()
-        watchClock()
+        checkClock()
         let bound = NIOLoopBound(self, eventLoop: node.eventLoop)
         confirmation = IdentityConfirmation(awaiting: linked.keys, at: .now())
         let interval = TimeAmount.milliseconds(Self.beatMilliseconds)
@@ -170,13 +170,13 @@ final class PeerDesk: PeerSender {
     private func beatOnce() {
         beats += 1
         confirmation?.forgetAbsent(at: .now())
-        latest.noteBeat()
+        latest.recordTick()
         refreshRegistry()
         linkPeers()
-        watchClock()
+        checkClock()
         handOverIfUnfit()
         if node.board.facts.role == .leader { reconcileMembership() }
-        followRekeying()
+        advanceRekeying()
         guard beats % Self.beatsPerSecond == 0 else { return }
         exchangeStatuses()
         extendCertificateIfDue()
@@ -260,7 +260,7 @@ final class PeerDesk: PeerSender {
         let member = node
         Task {
             // Refused or not in time: the next second tries again.
-            for update in news { _ = try? await member.handle.change(.cluster(.updateNode(update))) }
+            for update in news { _ = try? await member.handle.proposeAndWait(.cluster(.updateNode(update))) }
             member.eventLoop.execute { bound.value.isAnnouncing = false }
         }
     }
@@ -273,7 +273,7 @@ final class PeerDesk: PeerSender {
         let answering = freshStatuses().filter(\.isWorking).map { NodeID($0.id) }
         let silent = Set(linked.keys).subtracting(answering)
         guard !isChangingMembership,
-            let change = MembershipPlan.next(record.membership, nodes, silent: silent, insistsOnReplacement: insists, level: wantedLevel)
+            let change = MembershipPlan.next(record.membership, nodes, silent: silent, insistsOnReplacement: insists, level: targetLevel)
         else { return }
         isChangingMembership = true
         let isOwnRemoval = change.remove.contains(node.id)

@@ -3,32 +3,35 @@ internal import FoundationEssentials
 internal import Keyring
 internal import Telemetry
 
-/// Whether the operator keeps the cluster at its level, so that its nodes can go back to the release before: see ``FeatureLevel``.
+/// Whether the operator holds the cluster at its feature level, so that nodes can still roll back to the previous
+/// release; see ``FeatureLevel``.
 ///
-/// It cannot be in the replicated state, since a program of the release before would end at a command that it does not know. So every node has
-/// it in a file, and tells the others once a second. The operator's last word counts, whichever node he said it to.
+/// The hold cannot be in the replicated state, because the previous release would exit on a command that it does not
+/// know. Instead each node stores it in a file, and reports it to its peers once a second. The operator's latest change
+/// wins, whichever node received it.
 package struct UpgradeHold: Codable, Equatable, Sendable {
     package private(set) var isHeld = false
-    /// In milliseconds since 1970.
+    /// When the operator last set or released the hold, in milliseconds since 1970. The name is part of the stored
+    /// format.
     private var saidAt: Int64 = 0
 
     package init() {}
 
-    /// The operator speaks.
-    package mutating func say(_ isHeld: Bool, at now: Int64 = WallClock.milliseconds) {
+    /// Records the operator's decision to set or release the hold.
+    package mutating func setHeld(_ isHeld: Bool, at now: Int64 = WallClock.milliseconds) {
         self.isHeld = isHeld
-        // Clocks differ, and this is newer than what was heard before.
+        // Clocks differ between nodes, so make sure that this change is newer than any seen before.
         saidAt = max(now, saidAt + 1)
     }
 
-    /// Takes over what another node has heard, if that is newer.
+    /// Adopts another node's value if it is newer. On a tie, a hold wins.
     mutating func merge(_ other: UpgradeHold) {
         if other.saidAt > saidAt || (other.saidAt == saidAt && other.isHeld) { self = other }
     }
 
-    // MARK: Its file
+    // MARK: Persistence
 
-    /// - Returns: What was written last; not held where there is no file.
+    /// - Returns: The stored hold, or one that is not held if the file does not exist.
     package static func read(_ path: String) throws -> UpgradeHold {
         guard PrivateFile.exists(path) else { return UpgradeHold() }
         let content = try PrivateFile.read(path).withUnsafeBytes { Data($0) }
@@ -41,10 +44,10 @@ package struct UpgradeHold: Codable, Equatable, Sendable {
     package func write(to path: String) throws { try PrivateFile.write([UInt8](try JSONEncoder().encode(self)).span.bytes, to: path) }
 }
 
-/// What this node has heard of the hold, and its file, so that it still knows after a restart.
-struct KeptHold {
+/// This node's latest known ``UpgradeHold``, backed by a file so that it survives restarts.
+struct UpgradeHoldStore {
     private(set) var latest: UpgradeHold
-    /// What the file says: something older where the disk was full.
+    /// The value in the file. It is older than `latest` if a write failed, for example on a full disk.
     private var written: UpgradeHold
     private let path: String
 
@@ -54,20 +57,20 @@ struct KeptHold {
         self.path = path
     }
 
-    /// The operator speaks.
+    /// Sets or releases the hold at the operator's request.
     ///
-    /// - Throws: When it cannot be written down; nothing has changed then.
-    mutating func say(_ isHeld: Bool) throws {
+    /// - Throws: If the file cannot be written. In that case nothing changes.
+    mutating func setHeld(_ isHeld: Bool) throws {
         var next = latest
-        next.say(isHeld)
+        next.setHeld(isHeld)
         try write(next)
         latest = next
     }
 
-    /// Another node says what it has heard. Call it again: what could not be written down is tried anew.
+    /// Merges the hold that a peer reports. Each call also retries an earlier failed write.
     ///
-    /// - Throws: When it cannot be written down. It is still true, for as long as this node runs.
-    mutating func hear(_ other: UpgradeHold) throws {
+    /// - Throws: If the file cannot be written. The merged value still applies until this node stops.
+    mutating func merge(_ other: UpgradeHold) throws {
         latest.merge(other)
         try write(latest)
     }

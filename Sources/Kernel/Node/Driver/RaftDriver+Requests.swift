@@ -2,10 +2,11 @@ internal import NIOCore
 internal import Raft
 internal import Requests
 
-/// The requests of this node's clients: asked, asked again after refusals and changes of leaders, and given up when their time is over.
+/// Submits client requests to the Raft core, retries them after refusals and leader changes, and fails them when they
+/// time out.
 extension RaftDriver {
-    /// Takes what has gathered, in one step each for writes and reads.
-    func takeIntake() {
+    /// Drains the request inbox, with one core step for the writes and one for the reads.
+    func drainInbox() {
         let batch = intake.take()
         guard !isStopped else {
             for (id, _) in batch.proposals { book.giveUp(id, .stopping) }
@@ -13,20 +14,20 @@ extension RaftDriver {
             return
         }
         attempts.add(batch.proposals)
-        proposeGathered()
-        ask(batch.reads)
+        proposeQueued()
+        submitReads(batch.reads)
     }
 
-    /// Proposes what has gathered, unless enough is on its way.
-    func proposeGathered() {
+    /// Proposes the queued writes, unless too many are already in flight.
+    func proposeQueued() {
         let proposals = attempts.next(ticket: nextTicket, command: book.command(of:))
         if !proposals.isEmpty { step(.propose(proposals)) }
     }
 
-    private func ask(_ reads: [ClientRead<Intake.ReadCompletion>]) {
+    private func submitReads(_ reads: [ClientRead<RequestInbox.ReadCompletion>]) {
         guard !reads.isEmpty else { return }
         let ticket = nextTicket()
-        self.reads.ask(reads, under: ticket, at: BootClock.now)
+        self.reads.add(reads, under: ticket, at: BootClock.now)
         step(.read([ticket]))
     }
 
@@ -45,29 +46,29 @@ extension RaftDriver {
         completeReads()
     }
 
-    // MARK: Again, and no more
+    // MARK: Retries and timeouts
 
-    /// Asks again what was refused, if there is somebody to ask.
-    func askParked() {
+    /// Retries the refused requests, if a leader is known.
+    func retryParked() {
         guard core.leader != nil else { return }
-        attempts.askAgain()
-        proposeGathered()
-        ask(reads.takeParked())
+        attempts.retryParked()
+        proposeQueued()
+        submitReads(reads.takeParked())
     }
 
-    /// Now and then: another attempt for those that wait, and an end for those that have waited too long.
+    /// Called periodically. Retries waiting requests, and fails those that are past their deadline.
     func sweepRequests() {
         let now = BootClock.now
         for (id, isInFlight) in attempts.takeOverdue(at: now) { book.giveUp(id, .unavailable, isInFlight: isInFlight) }
         for read in reads.takeOverdue(at: now) { read.client(.failure(.unavailable)) }
         attempts.release()
-        askParked()
-        proposeGathered()
+        retryParked()
+        proposeQueued()
     }
 
-    // MARK: The operator's
+    // MARK: Operator commands
 
-    /// - Returns: What came of it; ``CommandResult/Outcome/unknown`` if the node stops.
+    /// - Returns: The outcome; ``CommandResult/Outcome/unknown`` if the node stops.
     func change(_ change: MembershipChange) -> EventLoopFuture<CommandResult.Outcome> { command { .changeMembership(change, $0) } }
 
     func transferLeadership(to target: NodeID?) -> EventLoopFuture<CommandResult.Outcome> { command { .transferLeadership(to: target, $0) } }
@@ -77,7 +78,8 @@ extension RaftDriver {
         let ticket = nextTicket()
         let input = input(ticket)
         let bound = NIOLoopBound(self, eventLoop: eventLoop)
-        // In its own turn: the caller may be the answer to another command, within a step.
+        // Defer to a later event loop iteration: the caller may be another command's completion handler, running inside
+        // a core step.
         eventLoop.execute {
             guard !bound.value.isStopped else { return promise.succeed(.unknown) }
             bound.value.commands[ticket] = promise

@@ -21,8 +21,8 @@ final class RaftDriver {
     private var rng = SecureRandom.Generator()
     private let log: LogThread<PosixLogDirectory>
     let applier: Applier
-    let book: ProposalBook
-    let intake: Intake
+    let book: ProposalTracker
+    let intake: RequestInbox
     let board: NodeBoard
     private let snapshots: SnapshotDepot
     var peers: (any PeerSender)?
@@ -45,7 +45,7 @@ final class RaftDriver {
     private var timerAt = Instant.zero
     private var sweep: RepeatedTask?
 
-    var reads = PendingReads<Intake.ReadCompletion>()
+    var reads = PendingReads<RequestInbox.ReadCompletion>()
     var attempts = OpenAttempts()
     var commands: [Ticket: EventLoopPromise<CommandResult.Outcome>] = [:]
     private var lastTicket: UInt64 = 0
@@ -59,7 +59,7 @@ final class RaftDriver {
     private static let sweepMilliseconds: Int64 = 50
 
     init(
-        core: RaftCore, log: LogThread<PosixLogDirectory>, applier: Applier, book: ProposalBook, intake: Intake, board: NodeBoard,
+        core: RaftCore, log: LogThread<PosixLogDirectory>, applier: Applier, book: ProposalTracker, intake: RequestInbox, board: NodeBoard,
         snapshots: SnapshotDepot, eventLoop: any EventLoop, logger: Logger
     ) {
         id = core.id
@@ -110,7 +110,7 @@ final class RaftDriver {
         guard !isStopped else { return }
         core.step(input, now: BootClock.now, log: log.tail, rng: &rng, into: &effects)
         perform()
-        proposeGathered()
+        proposeQueued()
         planTimer()
     }
 
@@ -151,7 +151,7 @@ final class RaftDriver {
         guard standing.leader != nil else { return }
         // Not within a step.
         let bound = NIOLoopBound(self, eventLoop: eventLoop)
-        eventLoop.execute { bound.value.askParked() }
+        eventLoop.execute { bound.value.retryParked() }
     }
 
     private func planTimer() {

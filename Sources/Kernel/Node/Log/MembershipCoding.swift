@@ -1,7 +1,7 @@
 internal import ByteCodec
 package import Raft
 
-/// A membership as bytes, for the state machine's row and for snapshots:
+/// The binary encoding of a membership, used for the state machine's row and for snapshots:
 ///
 ///     format (1) | generation (8) | feature level (2) | three times: number of nodes (2) | node (8) ...
 extension Membership {
@@ -15,7 +15,7 @@ extension Membership {
         return bytes
     }
 
-    /// - Returns: Nil for bytes that are no membership.
+    /// - Returns: Nil if the bytes are not a valid encoded membership.
     package init?(encoded bytes: [UInt8]) {
         let membership = try? ByteReader.decode(bytes.span.bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)

@@ -3,7 +3,8 @@ package import State
 internal import WriteAheadLog
 
 extension Salvage {
-    /// Applies the entries of a stopped node's log that its state had not committed. As in a recovery, all of them count.
+    /// Applies the log entries of a stopped node that its state had not yet committed. As in a recovery, every entry is
+    /// treated as committed.
     package func replayLog(_ settings: NodeSettings) throws {
         let (log, recovered) = try OpenedLog.open(settings)
         if recovered.isDamaged { report("the latest writes", "may be lost, because the log is damaged too") }

@@ -6,48 +6,51 @@ internal import PeerLinks
 internal import Raft
 internal import State
 
-/// Each member's part in ``Rekeying``. It follows from the state and the keyring alone, so a node that starts again goes on where it was.
+/// Each member's part in ``Rekeying``. Every step follows from the state and the keyring alone, so a restarted node
+/// resumes where it stopped.
 extension PeerDesk {
-    /// Nil while a crash could still take the state back to the phase before, and while it cannot be read: the node then does and promises nothing.
+    /// The key rotation's state. Nil if it cannot be read, or while a crash could still revert it to the previous
+    /// phase. The node then takes no action and reports no progress.
     private var durableRekeying: Rekeying? { (try? store.rekeying()).flatMap { $0.since <= node.applier.removableIndex ? $0 : nil } }
 
     /// See ``NodeStatus/rekeyedThrough``.
     var rekeyedThrough: UInt64? {
         guard let state = durableRekeying else { return nil }
-        let isThrough =
+        let isPhaseComplete =
             switch state.phase {
             case .idle, .asked: false
             case .spreading: store.keyring.terms.upperBound == state.newestTerm
             case .rewrapping: !node.hasProposals(underKeysBefore: state.newestTerm)
             case .retiring: true
-            case .cutting: node.firstIndex > state.logCut
+            case .cutting: node.firstIndex > state.logCompactionIndex
             case .forgetting: store.keyring.terms.lowerBound == state.oldestTerm
             }
-        return isThrough ? state.since : nil
+        return isPhaseComplete ? state.since : nil
     }
 
-    /// At every beat.
-    func followRekeying() {
+    /// Advances this node's part of the key rotation. Called on every tick.
+    func advanceRekeying() {
         guard let state = durableRekeying else { return }
-        node.cutLog(through: state.logCut)
+        node.cutLog(through: state.logCompactionIndex)
         guard !isRenewing, let path = configuration.keyringFile else { return }
         let (keyring, identity, identityFile) = (store.keyring, identity, identityFile)
-        if state.allowsForgetting, keyring.terms.lowerBound < state.oldestTerm {
+        if state.canDestroyOldKeys, keyring.terms.lowerBound < state.oldestTerm {
             changeKeys("this node has destroyed its old keys") {
                 try identity.write(to: identityFile, keyring: keyring)
-                try keyring.forgetKeys(before: state.oldestTerm, at: path)
+                try keyring.destroyKeys(before: state.oldestTerm, at: path)
             }
         } else if state.phase == .spreading, keyring.terms.upperBound < state.newestTerm {
             let holders = freshStatuses().filter { $0.rekeyedThrough == state.since }.map { NodeID($0.id) }.filter(isActive)
             guard let holder = holders.randomElement() else { return }
-            let answer = ask(holder, .newKeys, ByteBuffer())
+            let answer = sendRequest(holder, .newKeys, ByteBuffer())
             changeKeys("this node has the new keys") {
-                try keyring.adopt(Array(try await answer.get().readableBytesView), term: state.newestTerm, at: path)
+                try keyring.importKeys(Array(try await answer.get().readableBytesView), term: state.newestTerm, at: path)
             }
         }
     }
 
-    /// Only while the state here has these very keys on their way: it knows then of every node that was removed before they were made.
+    /// Sends the new keys to a peer, but only while the local state shows that exactly these keys are being
+    /// distributed. The state then includes every node removal from before the keys were created.
     func answerNewKeys(for peer: NodeID) -> PeerReply {
         let keyring = store.keyring.copy()
         guard let state = durableRekeying, state.phase == .spreading, keyring.terms.upperBound == state.newestTerm, isActive(peer) else {
@@ -58,13 +61,14 @@ extension PeerDesk {
 
     func isActive(_ peer: NodeID) -> Bool { (try? store.node(peer))?.state == .active }
 
-    /// Away from the event loop, and never beside a renewal of the certificate, which writes the identity too.
-    private func changeKeys(_ done: Logger.Message, _ work: @escaping @Sendable () async throws -> Void) {
+    /// Runs `work` off the event loop. It never runs concurrently with a certificate renewal, which also writes the
+    /// identity file.
+    private func changeKeys(_ successMessage: Logger.Message, _ work: @escaping @Sendable () async throws -> Void) {
         isRenewing = true
         node.eventLoop.makeFutureWithTask(work).assumeIsolated().whenComplete { [self] result in
             guard case .failure(let error) = result else {
                 isRenewing = false
-                return logger.notice(done)
+                return logger.notice(successMessage)
             }
             logger.warning("this node cannot do its part of the key rotation; retrying", metadata: ["error": "\(error)"])
             node.eventLoop.assumeIsolated().scheduleTask(in: .seconds(2)) { [self] in

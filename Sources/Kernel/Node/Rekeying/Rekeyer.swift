@@ -3,9 +3,10 @@ package import Logging
 package import Raft
 package import State
 
-/// The leader's part in ``Rekeying``: proposes what ``RekeyPlan`` says, and makes the keys.
+/// The leader's part in ``Rekeying``: proposes the commands that ``RekeyPlan`` chooses, and generates the keys.
 package struct Rekeyer: LeaderTask {
-    /// Between two steps of the sweep in one table, so that clients have most of the time: about 2,000 secrets a second.
+    /// The pause between two sweep steps in one table. It leaves most of the time to clients, and allows about 2,000
+    /// secrets a second.
     private static let sweepPause = Duration.milliseconds(80)
     private static let waitingPause = Duration.milliseconds(100)
     private static let idlePause = Duration.milliseconds(500)
@@ -22,23 +23,23 @@ package struct Rekeyer: LeaderTask {
     package func run(with handle: StateHandle) async {
         while !Task.isCancelled {
             do {
-                await handle.rest(try await proceed(with: handle))
+                await handle.sleep(try await runStep(with: handle))
             } catch {
                 if !Task.isCancelled { logger.warning("a step of the key rotation failed; retrying", metadata: ["error": "\(error)"]) }
-                await handle.rest(Self.failurePause)
+                await handle.sleep(Self.failurePause)
             }
         }
     }
 
-    /// - Returns: How long to rest.
-    private func proceed(with handle: StateHandle) async throws -> Duration {
+    /// - Returns: How long to sleep before the next step.
+    private func runStep(with handle: StateHandle) async throws -> Duration {
         let store = member.store
         let state = try store.rekeying()
         guard state.phase != .idle, let registry = try store.clusterRegistry() else { return Self.idlePause }
-        // The sweep waits for nobody.
-        let statuses = state.sweep == nil ? try await member.look().all : []
-        let awaited = member.awaited(in: state, of: registry, by: statuses)
-        guard let command = RekeyPlan.next(state, ownTerm: store.keyring.terms.upperBound, awaited: awaited, nextNode: registry.cluster.nextNodeID),
+        // The sweep does not wait for other nodes, so it needs no statuses.
+        let statuses = state.sweep == nil ? try await member.refreshView().all : []
+        let awaited = member.nodesPendingRekey(in: state, of: registry, by: statuses)
+        guard let command = RekeyPlan.next(state, ownTerm: store.keyring.terms.upperBound, pendingNodes: awaited, nextNode: registry.cluster.nextNodeID),
             try await propose(command, with: handle) == .done
         else { return Self.waitingPause }
         if case .reserve(let term) = command { try await member.makeKeys(term: term) }
@@ -56,10 +57,10 @@ package struct Rekeyer: LeaderTask {
 }
 
 extension ClusterMember {
-    /// The nodes that a phase waits for, of all that get the log or are about to.
-    package func awaited(in state: Rekeying, of registry: ClusterRegistry, by statuses: [NodeStatus]) -> [NodeID] {
+    /// Returns the nodes that have not completed the phase, among all that receive the log or are about to.
+    package func nodesPendingRekey(in state: Rekeying, of registry: ClusterRegistry, by statuses: [NodeStatus]) -> [NodeID] {
         let members = registry.nodes.filter { $0.state == .active }.map(\.id) + node.board.facts.membership.membership.members
         let through = Dictionary(statuses.map { (NodeID($0.id), $0.rekeyedThrough ?? 0) }) { first, _ in first }
-        return RekeyPlan.awaited(in: state, members: members, through: through)
+        return RekeyPlan.pendingNodes(in: state, members: members, through: through)
     }
 }

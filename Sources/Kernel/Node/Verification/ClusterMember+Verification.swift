@@ -2,14 +2,15 @@ internal import NIOCore
 internal import PeerLinks
 package import Raft
 
-/// What an operator asks about the states of the nodes.
+/// Operator requests to verify or replace the states of nodes.
 extension ClusterMember {
-    /// Verifies the state of this node, and at the same time that of each peer.
+    /// Verifies the states of this node and all peers concurrently.
     ///
-    /// - Returns: Only this node's result if that is damage, since the node is about to restart.
+    /// - Returns: The result for each node. If this node's state is damaged, only its result is returned, since the
+    ///   node is about to restart.
     package func verifyStates() async throws -> [NodeID: VerificationResult] {
-        let answers = try await node.eventLoop.submit { [desk, transport] in
-            desk.value.linked.keys.map { ($0, transport.request(to: $0, kind: PeerQuestion.verify.rawValue, body: ByteBuffer(), timeout: .hours(1))) }
+        let answers = try await node.eventLoop.submit { [peerService, transport] in
+            peerService.value.linked.keys.map { ($0, transport.request(to: $0, kind: PeerRequestKind.verify.rawValue, body: ByteBuffer(), timeout: .hours(1))) }
         }.get()
         var results = [node.id: await verifier.verify()]
         if case .damaged? = results[node.id] { return results }
@@ -24,9 +25,10 @@ extension ClusterMember {
         return results
     }
 
-    /// Tells a node, perhaps this one, to replace its state with that of `source`. Returns when it has accepted that.
+    /// Asks a node, possibly this one, to replace its state with that of `source`. Returns once the node has accepted
+    /// the request.
     package func replaceState(of target: NodeID, from source: NodeID) async throws {
-        guard target != node.id else { return try await node.eventLoop.submit { [desk] in desk.value.replaceState(from: source) }.get() }
-        _ = try await node.eventLoop.flatSubmit { [desk] in desk.value.ask(target, .replaceState, ByteBuffer(integer: source.raw)) }.get()
+        guard target != node.id else { return try await node.eventLoop.submit { [peerService] in peerService.value.replaceState(from: source) }.get() }
+        _ = try await node.eventLoop.flatSubmit { [peerService] in peerService.value.sendRequest(target, .replaceState, ByteBuffer(integer: source.raw)) }.get()
     }
 }

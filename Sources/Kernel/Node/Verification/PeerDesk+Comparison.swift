@@ -4,10 +4,11 @@ internal import Raft
 internal import State
 internal import Synchronization
 
-/// Compares this node's state with each peer's, by the statuses that they exchange.
+/// Compares this node's state with each peer's, using the statuses that they exchange.
 ///
-/// A difference starts a verification on both sides, and the side that fails it is repaired. If both pass, nobody knows which is right: the
-/// majority may have passed damage around before it kept checksums. Nothing is overwritten then until the operator chooses.
+/// A difference triggers a verification on both sides, and the side that fails is repaired. If both pass, it is unknown
+/// which is correct: damage may have spread to a majority before checksums were kept. Nothing is then overwritten until
+/// the operator chooses a state.
 extension PeerDesk {
     var integrity: NodeStatus.Integrity {
         let answering = Set(freshStatuses().map(\.id))
@@ -24,7 +25,7 @@ extension PeerDesk {
         return integrity
     }
 
-    /// Those that are down count too.
+    /// The peers whose state differs from this node's, including peers that are down.
     var differingPeers: [NodeID] { comparisons.filter { !$0.value.isEqual && linked[$0.key] != nil }.keys.sorted() }
 
     func compareState(with status: NodeStatus) {
@@ -42,7 +43,8 @@ extension PeerDesk {
         updateOutvoted()
     }
 
-    /// Stops answering clients while a majority agrees on another state, and starts again when a majority agrees with this one.
+    /// Stops serving clients while a majority agrees on a different state, and resumes once a majority agrees with this
+    /// node's.
     func updateOutvoted() {
         hashes.isDisputed.store(!differingPeers.isEmpty, ordering: .relaxed)
         let voters = node.board.facts.membership.membership.allVoters
@@ -56,7 +58,7 @@ extension PeerDesk {
         if index != nil { setOutvoted(true) }
     }
 
-    /// Called at the start, so that a restart does not let the node answer until its first comparison.
+    /// Called at startup, so that an outvoted node does not serve clients between a restart and its first comparison.
     func restoreOutvoted() {
         isOutvoted = configuration.outvotedFile.map(PrivateFile.exists) ?? false
         if isOutvoted { store.isQuarantined = true }

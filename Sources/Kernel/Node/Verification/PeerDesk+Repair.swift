@@ -6,7 +6,8 @@ internal import PeerLinks
 internal import Raft
 internal import State
 
-/// The sound node's side of a repair: it makes a verified image, and hands it out in chunks. ``StateRepair`` is the other side.
+/// The healthy node's side of a repair: it creates a verified image of its state, and serves it in chunks.
+/// ``StateRepair`` is the damaged node's side.
 extension PeerDesk {
     private static let chunkByteCount = 1 << 20
 
@@ -42,7 +43,7 @@ extension PeerDesk {
         return others.first { !integrity.equalTo.contains($0.id) }.map { "is not compared with node \($0.id) yet" }
     }
 
-    /// The body is the offset. The image is deleted with its last chunk.
+    /// Returns the chunk at the offset in `body`. The image is deleted when its last chunk is read.
     func answerRepairChunk(_ body: ByteBuffer, from peer: NodeID) -> EventLoopFuture<PeerReply> {
         guard let offset = body.getInteger(at: body.readerIndex, as: Int64.self) else { return node.eventLoop.makeSucceededFuture(.none) }
         return offEventLoop { [path = repairImagePath(for: peer)] in
@@ -54,7 +55,7 @@ extension PeerDesk {
 
     func discardRepairImage(for peer: NodeID) { _ = offEventLoop { [path = repairImagePath(for: peer)] in unlink(path) } }
 
-    /// Has this node replace its state with that of another node, which the operator has chosen.
+    /// Makes this node replace its state with that of the node that the operator has chosen.
     func replaceState(from source: NodeID) {
         guard !isBeingReplaced else { return }
         (isBeingReplaced, store.isQuarantined) = (true, true)

@@ -9,22 +9,23 @@ internal import State
 internal import Synchronization
 internal import WriteAheadLog
 
-/// The links of a node during its ``StateRepair``. They tell the peers that the node is damaged, and drop the messages of the consensus.
+/// A node's peer links during its ``StateRepair``. They report the node as damaged, and drop all Raft messages.
 ///
-/// Safe from any thread.
+/// Thread-safe.
 package final class RepairLinks: Sendable {
     package struct Environment: Sendable {
         let eventLoop: any EventLoop
         let logger: Logger
         let ended: @Sendable (String) -> Void
 
-        /// - Parameter ended: The node was removed, or another process has its identity.
+        /// - Parameter ended: Called if the node was removed from the cluster, or another process has taken its
+        ///   identity.
         package init(eventLoop: any EventLoop, logger: Logger, ended: @escaping @Sendable (String) -> Void) {
             (self.eventLoop, self.logger, self.ended) = (eventLoop, logger, ended)
         }
     }
 
-    /// What the handler and the repair share.
+    /// The state that the transport handler and the repair share.
     fileprivate final class Shared: Sendable {
         let blockedReason = Mutex<String?>(nil)
         let chosenSource = Mutex<NodeID?>(nil)
@@ -33,11 +34,11 @@ package final class RepairLinks: Sendable {
     private let transport: PeerTransport
     private let handler: NIOLoopBound<RepairHandler>
     private let shared: Shared
-    private let question: ByteBuffer
+    private let statusRequest: ByteBuffer
     private let environment: Environment
 
-    private init(_ transport: PeerTransport, _ handler: RepairHandler, question: ByteBuffer, _ environment: Environment) {
-        (self.transport, self.question, self.environment, shared) = (transport, question, environment, handler.shared)
+    private init(_ transport: PeerTransport, _ handler: RepairHandler, statusRequest: ByteBuffer, _ environment: Environment) {
+        (self.transport, self.statusRequest, self.environment, shared) = (transport, statusRequest, environment, handler.shared)
         self.handler = NIOLoopBound(handler, eventLoop: environment.eventLoop)
     }
 
@@ -49,7 +50,7 @@ package final class RepairLinks: Sendable {
             throw NodeProblem(description: "the cluster id '\(identity.clusterID)' cannot stand in a certificate")
         }
         let nodes = try KnownNodes.read(configuration.knownNodesFile)
-        let question = StatusQuestion(
+        let statusRequest = StatusQuestion(
             claim: IdentityClaims.Claim(incarnation: configuration.node.incarnation.raw, nonce: .random(in: .min ... .max)),
             reach: IdentityClaims.Reach(found: log.isDamaged ? .max : log.lastIndex.raw), address: configuration.peerAddress
         ).encode()
@@ -60,33 +61,34 @@ package final class RepairLinks: Sendable {
                     identity: name, listenHost: configuration.listenHost, listenPort: configuration.listenPort, buildVersion: configuration.version),
                 credential: identity.credential, authoritiesPEM: identity.authorityPEM, eventLoop: environment.eventLoop, logger: environment.logger,
                 handler: handler)
-            return RepairLinks(transport, handler, question: question, environment)
+            return RepairLinks(transport, handler, statusRequest: statusRequest, environment)
         }.get()
         _ = try await links.transport.start()
         return links
     }
 
-    /// Why the repair is blocked. The peers show it to the operator.
+    /// Sets why the repair is blocked. The peers show this reason to the operator.
     package func setBlockedReason(_ text: String?) { shared.blockedReason.withLock { $0 = text } }
 
-    /// The node whose state an operator has chosen through a peer, since the last call.
+    /// Returns the source node that an operator has chosen through a peer since the previous call, if any.
     package func takeChosenSource() -> NodeID? { shared.chosenSource.withLock { $0.take() } }
 
     package func close() async { await transport.shutdown() }
 
-    /// Claims this node's identity from each peer, as a running node does.
+    /// Sends each peer a status request that claims this node's identity, as a running node does.
     ///
-    /// - Returns: The peers, followers first, each with the reason why it cannot be a source.
+    /// - Returns: The peers, followers first. `problem` says why a peer cannot be a repair source, and is nil if it
+    ///   can.
     package func candidates() async -> [(peer: NodeID, problem: String?)] {
-        let asked = try? await environment.eventLoop.submit { [self] in
+        let requests = try? await environment.eventLoop.submit { [self] in
             let addresses = handler.value.addresses
             transport.setPeers(addresses.mapValues { PeerAddress(host: $0.host, port: Int($0.port)) })
             return addresses.keys.sorted().map {
-                ($0, transport.request(to: $0, kind: PeerQuestion.status.rawValue, body: question, timeout: PeerDesk.requestTimeout))
+                ($0, transport.request(to: $0, kind: PeerRequestKind.status.rawValue, body: statusRequest, timeout: PeerDesk.requestTimeout))
             }
         }.get()
         var found: [(peer: NodeID, problem: String?, isLeader: Bool)] = []
-        for (peer, answer) in asked ?? [] {
+        for (peer, answer) in requests ?? [] {
             let reply = try? await answer.get()
             let refusal = reply.flatMap { IdentityClaims.Refusal(rawValue: $0.status) }
             if refusal == .olderLife { environment.ended(IdentityClaims.Refusal.olderLife.sentence) }
@@ -102,17 +104,17 @@ package final class RepairLinks: Sendable {
         return (found.filter { !$0.isLeader } + found.filter(\.isLeader)).map { ($0.peer, $0.problem) }
     }
 
-    func ask(_ peer: NodeID, _ question: PeerQuestion, _ body: ByteBuffer, timeout: TimeAmount) async throws -> ByteBuffer {
+    func sendRequest(_ peer: NodeID, _ kind: PeerRequestKind, _ body: ByteBuffer, timeout: TimeAmount) async throws -> ByteBuffer {
         try await environment.eventLoop.flatSubmit { [transport] in
-            transport.request(to: peer, kind: question.rawValue, body: body, timeout: timeout, isBulk: true).map(\.body)
+            transport.request(to: peer, kind: kind.rawValue, body: body, timeout: timeout, isBulk: true).map(\.body)
         }.get()
     }
 }
 
-/// Belongs to the event loop.
+/// Handles peer requests during a repair. Confined to the event loop.
 private final class RepairHandler: PeerTransportHandler {
     let shared = RepairLinks.Shared()
-    /// From the file of known nodes, and from what the peers say of themselves.
+    /// The peers' addresses, from the known-nodes file and from the peers' own status requests.
     private(set) var addresses: [NodeID: NodeAddress]
 
     private let configuration: ClusterMember.Configuration
@@ -127,22 +129,23 @@ private final class RepairHandler: PeerTransportHandler {
         addresses = Dictionary(uniqueKeysWithValues: peers.map { ($0.id, $0.peerAddress) })
     }
 
-    /// A node that has joined since the file was written is known by the cluster's authority alone.
+    /// A node that joined after the known-nodes file was written is trusted on its certificate from the cluster's CA
+    /// alone.
     func standing(of node: NodeID, certificate: Certificate) -> PeerStanding {
         guard let record = nodes.first(where: { $0.id == node }) else { return nodes.allSatisfy { $0.id < node } ? .member : .unknown }
         return record.state == .active && record.publicKeys.contains(certificate.publicKeySHA256) ? .member : .unknown
     }
 
     func answer(kind: UInt16, body: ByteBuffer, from node: NodeID) -> EventLoopFuture<PeerReply> {
-        environment.eventLoop.makeSucceededFuture(reply(to: PeerQuestion(rawValue: kind), body, from: node))
+        environment.eventLoop.makeSucceededFuture(reply(to: PeerRequestKind(rawValue: kind), body, from: node))
     }
 
-    private func reply(to question: PeerQuestion?, _ body: ByteBuffer, from node: NodeID) -> PeerReply {
-        switch question {
+    private func reply(to kind: PeerRequestKind?, _ body: ByteBuffer, from node: NodeID) -> PeerReply {
+        switch kind {
         case .status:
             if let address = StatusQuestion(decoding: body)?.address { addresses[node] = address }
             return PeerReply(status: 0, body: ByteBuffer(bytes: status.encode()))
-        // The peers make the finding from the status.
+        // The peers derive the finding about the damage from this node's status.
         case .findings: return PeerReply(status: 0, body: ByteBuffer(string: "[]"))
         case .verify: return PeerReply(json: VerificationResult.damaged(cause: damage))
         case .close:

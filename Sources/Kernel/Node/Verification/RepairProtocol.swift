@@ -2,28 +2,28 @@ internal import FoundationEssentials
 internal import NIOCore
 internal import PeerLinks
 
-/// The body of ``PeerQuestion/repairImage``.
+/// The body of ``PeerRequestKind/repairImage``.
 struct RepairImageRequest: Codable {
-    /// The asking node's log begins behind this entry, so an older state is of no use.
+    /// The requester's log begins after this entry, so an older state is of no use.
     let indexMin: UInt64
-    /// The last entry that the asking node knows to be committed. A log that contradicts it has lost confirmed writes.
+    /// The last entry that the requester knows to be committed. A log that contradicts it has lost acknowledged writes.
     let committedIndex: UInt64
     let committedTerm: UInt64?
-    /// The operator has chosen the asked node's state, although others differ from it.
+    /// Whether the operator has chosen the receiver's state, even though other nodes differ from it.
     let isChosen: Bool
 }
 
-/// The answer to it.
+/// The response to a ``RepairImageRequest``.
 enum RepairImageOffer: Codable {
     case image(byteCount: UInt64)
-    /// Both with a clause that follows the node's name.
+    /// This case and `failure` carry a clause that is printed after the node's name, such as "is too far behind".
     case refusal(String)
     case failure(String)
 }
 
 extension ByteBuffer {
     init(json value: some Encodable) {
-        // Numbers, texts and enums of them always encode.
+        // Encoding cannot fail for numbers, strings and enums of them.
         self.init(bytes: (try? JSONEncoder().encode(value)) ?? Data())
     }
 

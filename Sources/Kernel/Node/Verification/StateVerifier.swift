@@ -6,23 +6,26 @@ internal import Synchronization
 internal import Telemetry
 internal import Threads
 
-/// How a verification of a node's state has ended.
+/// The outcome of verifying a node's state.
 package enum VerificationResult: Codable, Equatable, Sendable {
     case passed
     case damaged(cause: String)
-    /// Nothing is known about the state.
+    /// The verification was inconclusive.
     case failed(reason: String)
 }
 
-/// Verifies the state of a running node on a thread of its own: at an interval, when a read suspects damage, and on request. Safe from any thread.
+/// Verifies a running node's state on a dedicated thread: periodically, when a read suspects damage, and on request.
+/// Thread-safe.
 final class StateVerifier: Sendable {
-    /// The rate of a scheduled verification.
+    /// The read rate of a scheduled verification.
     private static let bytesPerSecond = 32 << 20
-    /// The file grows while a verification holds old pages. After so much growth it goes on at full speed.
+    /// The database file grows while a verification pins old pages. After this much growth, the verification continues
+    /// at full speed.
     private static let growthByteCountMax = 32 << 20
-    /// A row that no verification can fault may fail again and again, so suspicions wait this long after a pass, or ten times its duration.
+    /// A row that passes verification may still fail to read repeatedly. After a verification, a suspicion therefore
+    /// waits this long, or ten times the verification's duration if that is longer.
     private static let minVerifyInterval = Duration.seconds(5)
-    private static let retryPause = Duration.seconds(60)
+    private static let retryDelay = Duration.seconds(60)
 
     private let store: StateStore
     private let logger: Logger
@@ -32,13 +35,13 @@ final class StateVerifier: Sendable {
     private let hasWaiter = Atomic(false)
     private let isClosed = Atomic(false)
     private let thread = Mutex<WorkerThread?>(nil)
-    /// Opening the state has verified it.
+    /// Starts as passed, because opening the state verifies it.
     private let state = Mutex((passedAt: WallClock.now, result: VerificationResult.passed))
 
     /// - Parameter onDamage: Called at most once, with the state quarantined.
     init(store: StateStore, interval: Duration, logger: Logger, onDamage: @escaping @Sendable (StateDamage) -> Void) {
         (self.store, self.logger, self.onDamage) = (store, logger, onDamage)
-        store.onSuspicion { [self] in
+        store.onSuspectedDamage { [self] in
             if !isSuspected.exchange(true, ordering: .relaxed) || store.environment.hasSeenDamage { requests.nudge() }
         }
         let worker = WorkerThread("verify") { [self] in run(every: interval) }
@@ -49,7 +52,7 @@ final class StateVerifier: Sendable {
 
     var lastResult: VerificationResult { state.withLock { $0.result } }
 
-    /// Returns when a verification that began after this call has ended.
+    /// Returns the result of a verification that began after this call.
     func verify() async -> VerificationResult {
         await withCheckedContinuation { continuation in
             hasWaiter.store(true, ordering: .relaxed)
@@ -59,18 +62,18 @@ final class StateVerifier: Sendable {
         }
     }
 
-    /// Finds out on the apply thread whether damage has caused its failure.
+    /// Returns whether damage to the state caused an apply failure. Called on the apply thread.
     func handle(applyFailure error: any Error) -> Bool {
         if let error = error as? LMDBError {
             if case .system = error.code { return false }
             if error.code == .panicked { return false }
         }
-        if let damage = error as? StateDamage { note(damage) } else { verifyOnce(isPaced: false) }
+        if let damage = error as? StateDamage { reportDamage(damage) } else { verifyOnce(isThrottled: false) }
         return if case .damaged = lastResult { true } else { false }
     }
 
     func close() {
-        store.onSuspicion(nil)
+        store.onSuspectedDamage(nil)
         isClosed.store(true, ordering: .relaxed)
         requests.close()
         thread.withLock { $0.take() }?.join()
@@ -84,29 +87,30 @@ final class StateVerifier: Sendable {
             let start = ContinuousClock.now
             let isUrgent = !waiting.isEmpty || store.environment.hasSeenDamage || isSuspected.load(ordering: .relaxed) && start >= suspicionDue
             if isUrgent || start >= due {
-                let opensRows = isSuspected.exchange(false, ordering: .relaxed) || lastResult != .passed
+                let decodesRows = isSuspected.exchange(false, ordering: .relaxed) || lastResult != .passed
                 hasWaiter.store(false, ordering: .relaxed)
-                verifyOnce(isPaced: !isUrgent, opensRows: opensRows)
+                verifyOnce(isThrottled: !isUrgent, decodesRows: decodesRows)
                 suspicionDue = .now + max(Self.minVerifyInterval, (.now - start) * 10)
-                due = lastResult == .passed ? .now + interval : max(suspicionDue, .now + min(interval, Self.retryPause))
+                due = lastResult == .passed ? .now + interval : max(suspicionDue, .now + min(interval, Self.retryDelay))
             }
             for completion in waiting { completion(lastResult) }
             if isEnded { return }
         }
     }
 
-    /// - Parameter opensRows: Also looks for a row that was already wrong when it was written, which its checksum cannot show.
-    private func verifyOnce(isPaced: Bool, opensRows: Bool = false) {
+    /// - Parameter decodesRows: Also checks for rows that were already invalid when written, which checksums cannot
+    ///   reveal.
+    private func verifyOnce(isThrottled: Bool, decodesRows: Bool = false) {
         if case .damaged = lastResult { return }
         let (start, hadSeenDamage) = (ContinuousClock.now, store.environment.hasSeenDamage)
-        let sizeMax = isPaced ? fileByteCount + Self.growthByteCountMax : 0
+        let sizeMax = isThrottled ? fileByteCount + Self.growthByteCountMax : 0
         var unpacedByteCount = 0
         do {
             try store.verify { [self] byteCount in
                 unpacedByteCount += byteCount
                 guard unpacedByteCount >= 1 << 20 else { return }
                 if isClosed.load(ordering: .relaxed) { throw CancellationError() }
-                if isPaced, store.isTrusted, !hasWaiter.load(ordering: .relaxed), fileByteCount < sizeMax {
+                if isThrottled, store.isTrusted, !hasWaiter.load(ordering: .relaxed), fileByteCount < sizeMax {
                     usleep(UInt32(unpacedByteCount * 1_000_000 / Self.bytesPerSecond))
                 }
                 unpacedByteCount = 0
@@ -117,13 +121,13 @@ final class StateVerifier: Sendable {
             }
             logger.debug("the state is verified", metadata: ["duration": "\(.now - start)"])
             if try store.environment.isFileDeleted() { return _ = setResult(.failed(reason: "its file was deleted")) }
-            // Every node may have such a row, so it is a finding and takes no node out.
-            do { if opensRows { try store.checkRows() } } catch let damage as StateDamage {
+            // Every node may have the same invalid row, so this becomes a finding and takes no node out of service.
+            do { if decodesRows { try store.checkRows() } } catch let damage as StateDamage {
                 return _ = setResult(.failed(reason: "its checksums match, but \(damage.cause)"))
             }
             setResult(.passed)
         } catch let damage as StateDamage {
-            note(damage)
+            reportDamage(damage)
         } catch {
             if !(error is CancellationError) { logger.warning("the state cannot be verified", metadata: ["error": "\(error)"]) }
             setResult(.failed(reason: error is CancellationError ? "the node is stopping" : "\(error)"))
@@ -132,12 +136,12 @@ final class StateVerifier: Sendable {
 
     private var fileByteCount: Int { (try? store.environment.statistics().usedBytes) ?? 0 }
 
-    private func note(_ damage: StateDamage) {
+    private func reportDamage(_ damage: StateDamage) {
         store.isQuarantined = true
         if setResult(.damaged(cause: damage.cause)) { onDamage(damage) }
     }
 
-    /// - Returns: False if damage was found before. That verdict stays.
+    /// - Returns: False if damage was found earlier. That result is final.
     @discardableResult
     private func setResult(_ result: VerificationResult) -> Bool {
         state.withLock { state in

@@ -3,24 +3,24 @@ package import Crypto
 internal import FoundationEssentials
 internal import Glibc
 
-/// Asks the running node of a data directory.
+/// Sends admin requests to the node that runs in a data directory.
 package struct AdminClient: Sendable {
     package let directory: DataDirectory
 
     package init(directory: DataDirectory) { self.directory = directory }
 
-    /// - Returns: The body of the answer.
-    /// - Throws: ``NoNodeRuns``; ``CommandFailure`` with what the node says.
-    package func ask(_ request: some AdminRequest) throws -> SecretBytes {
+    /// - Returns: The response body.
+    /// - Throws: ``NodeNotRunning``, or ``CommandFailure`` with the node's error message.
+    package func sendRequest(_ request: some AdminRequest) throws -> SecretBytes {
         var body: [UInt8] = []
         defer { body.withUnsafeMutableBytes { wipe($0) } }
-        try ask(request) { body.append(contentsOf: $0) }
+        try sendRequest(request) { body.append(contentsOf: $0) }
         return SecretBytes(copying: body.span.bytes)
     }
 
-    /// - Returns: The nodes by their ids, and the same as the node has said it.
+    /// - Returns: The status with its nodes sorted by ID, and the node's original JSON.
     package func status() throws -> (status: ClusterStatus, json: SecretBytes) {
-        let json = try ask(ClusterRequest.status)
+        let json = try sendRequest(ClusterRequest.status)
         guard var status = try? JSONText.value(ClusterStatus.self, from: json) else {
             throw CommandFailure(description: "the running node speaks another version; run the same version of conclave")
         }
@@ -28,39 +28,40 @@ package struct AdminClient: Sendable {
         return (status, json)
     }
 
-    /// Hands the body of the answer to `take` as it arrives. Whether it is whole, the body must say.
+    /// Passes the response body to `onChunk` as it arrives. Truncation is not detected here, so the body's format must
+    /// reveal it.
     ///
-    /// - Throws: ``NoNodeRuns``; ``CommandFailure`` with what the node says; what `take` throws.
-    package func ask(_ request: some AdminRequest, take: (UnsafeRawBufferPointer) throws -> Void) throws {
+    /// - Throws: ``NodeNotRunning``; ``CommandFailure`` with the node's error message; or any error from `onChunk`.
+    package func sendRequest(_ request: some AdminRequest, onChunk: (UnsafeRawBufferPointer) throws -> Void) throws {
         let answer = try open(request)
         var chunk = [UInt8](repeating: 0, count: 65_536)
         defer { chunk.withUnsafeMutableBytes { wipe($0) } }
         while case let count = try answer.receive(&chunk, 0), count > 0 {
-            try chunk.withUnsafeBytes { try take(UnsafeRawBufferPointer(rebasing: $0.prefix(count))) }
+            try chunk.withUnsafeBytes { try onChunk(UnsafeRawBufferPointer(rebasing: $0.prefix(count))) }
         }
     }
 
-    /// Asks, and hears whether the node does it.
+    /// Sends a request, and reads the result line that says whether the node accepted it.
     ///
-    /// - Returns: The answer from its body on.
-    /// - Throws: ``NoNodeRuns``; ``CommandFailure`` with what the node says.
-    package func open(_ request: some AdminRequest) throws -> AdminAnswer {
-        let answer = AdminAnswer(descriptor: try connected(), patience: request.patienceSeconds)
+    /// - Returns: The response, positioned at the start of its body.
+    /// - Throws: ``NodeNotRunning``, or ``CommandFailure`` with the node's error message.
+    package func open(_ request: some AdminRequest) throws -> AdminResponseReader {
+        let answer = AdminResponseReader(descriptor: try connectSocket(), timeoutSeconds: request.timeoutSeconds)
         var line = [UInt8](try request.line())
         line.append(UInt8(ascii: "\n"))
-        guard send(answer.descriptor, line, line.count, CInt(MSG_NOSIGNAL)) == line.count else { throw AdminAnswer.failure("cannot ask the node") }
-        let said = Data(try answer.firstLine())
-        guard let result = try? JSONDecoder().decode(AdminResult.self, from: said) else {
+        guard send(answer.descriptor, line, line.count, CInt(MSG_NOSIGNAL)) == line.count else { throw AdminResponseReader.failure("cannot ask the node") }
+        let resultLine = Data(try answer.firstLine())
+        guard let result = try? JSONDecoder().decode(AdminResult.self, from: resultLine) else {
             throw CommandFailure(description: "the node ended before it answered; look at its log")
         }
         if let error = result.error { throw CommandFailure(description: error) }
         return answer
     }
 
-    private func connected() throws -> CInt {
+    private func connectSocket() throws -> CInt {
         let directory = try SocketDirectory(of: directory.adminSocket)
         let descriptor = socket(AF_UNIX, CInt(SOCK_STREAM.rawValue) | CInt(SOCK_CLOEXEC.rawValue), 0)
-        guard descriptor >= 0 else { throw AdminAnswer.failure("cannot make a socket") }
+        guard descriptor >= 0 else { throw AdminResponseReader.failure("cannot make a socket") }
         var address = sockaddr_un()
         address.sun_family = sa_family_t(AF_UNIX)
         let path = Array(directory.shortPath.utf8)
@@ -71,11 +72,11 @@ package struct AdminClient: Sendable {
         guard status == 0 else {
             let reason = String(cString: strerror(errno))
             close(descriptor)
-            // Whoever may not enter the directory sees no node in it either.
-            guard self.directory.holdsNode || errno == EACCES else {
-                throw NoNodeRuns(description: "'\(self.directory.path)' holds no node; give the data directory with which 'conclave serve' runs")
+            // A user without access to the directory cannot see whether it holds a node.
+            guard self.directory.hasNode || errno == EACCES else {
+                throw NodeNotRunning(description: "'\(self.directory.path)' holds no node; give the data directory with which 'conclave serve' runs")
             }
-            throw NoNodeRuns(
+            throw NodeNotRunning(
                 description:
                     "no node runs in '\(self.directory.path)' (\(reason)); start it as you did before, or with the command that 'conclave operator init' printed"
             )
@@ -84,28 +85,30 @@ package struct AdminClient: Sendable {
     }
 }
 
-/// Nobody listens in the data directory.
-package struct NoNodeRuns: Error, CustomStringConvertible {
+/// No node listens on the data directory's admin socket.
+package struct NodeNotRunning: Error, CustomStringConvertible {
     package let description: String
 }
 
-/// A connection to a running node that is about to answer.
-package struct AdminAnswer: ~Copyable {
+/// A connection to a running node, from which its response is read.
+package struct AdminResponseReader: ~Copyable {
     package let descriptor: CInt
 
-    /// - Parameter patience: How long the node may be silent, in seconds: one that hangs, or is stopped by a debugger, never answers.
-    init(descriptor: CInt, patience: Int) {
+    /// - Parameter timeoutSeconds: How long the node may stay silent. A node that hangs, or is stopped in a debugger,
+    ///   never responds.
+    init(descriptor: CInt, timeoutSeconds: Int) {
         self.descriptor = descriptor
-        var limit = timeval(tv_sec: patience, tv_usec: 0)
+        var limit = timeval(tv_sec: timeoutSeconds, tv_usec: 0)
         setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
     }
 
     deinit { close(descriptor) }
 
-    /// What the node says of the request, without the line end; what follows is left to be read. Less than a line if the node ends.
+    /// Reads the result line, without its newline, and leaves the body unread. Returns a partial line if the node exits
+    /// first.
     fileprivate func firstLine() throws(CommandFailure) -> [UInt8] {
         var line: [UInt8] = []
-        // What is looked at may be the beginning of a secret.
+        // The peeked bytes may include the start of a secret, so they are wiped.
         var chunk = [UInt8](repeating: 0, count: 4_096)
         defer { chunk.withUnsafeMutableBytes { wipe($0) } }
         while case let count = try receive(&chunk, CInt(MSG_PEEK)), count > 0 {
@@ -118,7 +121,7 @@ package struct AdminAnswer: ~Copyable {
         return line
     }
 
-    /// - Returns: How many bytes there were; 0 at the end.
+    /// - Returns: The number of bytes received; 0 at the end of the response.
     fileprivate func receive(_ chunk: inout [UInt8], _ flags: CInt) throws(CommandFailure) -> Int {
         while true {
             let count = recv(descriptor, &chunk, chunk.count, flags)

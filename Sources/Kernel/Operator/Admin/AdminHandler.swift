@@ -10,13 +10,14 @@ internal import Requests
 package import State
 internal import Telemetry
 
-/// Answers the ``AdminRequest``s of a running node, and puts them on record. Safe from any thread.
+/// Handles a running node's ``AdminRequest``s, and records them in the audit trail. Thread-safe.
 package struct AdminHandler: Sendable {
-    /// An answer; the body may hold a join token, and is wiped when it is written.
+    /// A response. The body may contain a join token, and is wiped once it is written.
     package struct Answer: Sendable {
         package let error: String?
         package let body: SecretBytes
-        /// Runs on a thread of its own when the rest is sent; it may write a body that is too long for memory.
+        /// Runs on a dedicated thread after the rest of the response is sent. It can stream a body that is too large
+        /// for memory.
         package var stream: (@Sendable (AdminStream) throws -> Void)?
 
         package init(error: String? = nil, body: SecretBytes? = nil, stream: (@Sendable (AdminStream) throws -> Void)? = nil) {
@@ -31,19 +32,20 @@ package struct AdminHandler: Sendable {
 
     package init(_ node: NodeContext, capabilities: [any Capability]) { (self.node, self.capabilities) = (node, capabilities) }
 
-    /// Answers when the request is on record. A trail that cannot be written holds no operator up, who may have come to mend that.
+    /// Handles a request, and returns once it is audited. An unwritable trail does not block the request, since the
+    /// operator may be trying to fix it.
     package func answer(_ line: Data, on channel: any Channel) async -> Answer {
-        guard let call = read(line) else { return .unknownRequest }
+        guard let call = parse(line) else { return .unknownRequest }
         guard var fields = call.request.auditFields else { return await answer(call) }
         let caller = await LocalCaller.of(channel)
         fields.add(.callerType, "Operator")
         caller?.add(to: &fields)
-        let open = OpenRecord(AuditRecord(fields, at: WallClock.now.millisecondsSince1970))
-        let wasRecording = node.trail?.recording.coversCalls == true
+        let open = AuditRecordBuilder(AuditRecord(fields, at: WallClock.now.millisecondsSince1970))
+        let wasRecording = node.trail?.recording.isRecordingCalls == true
         let answer = await LocalCaller.$current.withValue(caller) {
-            await OpenRecord.$current.withValue(wasRecording ? open : nil) { await self.answer(call) }
+            await AuditRecordBuilder.$current.withValue(wasRecording ? open : nil) { await self.answer(call) }
         }
-        guard let trail = node.trail, wasRecording || trail.recording.coversCalls else { return answer }
+        guard let trail = node.trail, wasRecording || trail.recording.isRecordingCalls else { return answer }
         open.add {
             if !$0.has(.outcome) { $0 = $0.with(answer.error == nil ? .ok : .failed) }
             $0.add(.errorMessage, answer.error)
@@ -52,9 +54,9 @@ package struct AdminHandler: Sendable {
         return answer
     }
 
-    private func read(_ line: Data) -> AdminCall? {
+    private func parse(_ line: Data) -> AdminCall? {
         if let request = ClusterAccountRequest(line: line) { return AdminCall(request: request) { try await request.answer(on: node) } }
-        guard let request = ClusterRequest(line: line) else { return capabilities.lazy.compactMap { $0.read(line, on: node) }.first }
+        guard let request = ClusterRequest(line: line) else { return capabilities.lazy.compactMap { $0.parseAdminRequest(line, on: node) }.first }
         let handler = ClusterHandler(node: node, observers: capabilities.compactMap { $0 as? any RemovalObserver })
         return AdminCall(request: request) { try await handler.answer(request) }
     }
@@ -65,7 +67,7 @@ package struct AdminHandler: Sendable {
         } catch ProposalFailure.stopping where node.member.lastView?.own.conflictIndex != nil {
             return Answer(error: "this node's log conflicts with the leader's, so it stays out of the cluster; run the command on another node")
         } catch let failure as ProposalFailure {
-            OpenRecord.current?.add { $0 = $0.with(.unknown) }
+            AuditRecordBuilder.current?.add { $0 = $0.with(.unknown) }
             return Answer(error: "\(failure)")
         } catch let error as OperatorError {
             return Answer(error: "\(error)")
@@ -76,8 +78,8 @@ package struct AdminHandler: Sendable {
         }
     }
 
-    /// When a token ends that is made now.
-    package static func tokenEnd(validSeconds: Int64) throws(CommandFailure) -> Timestamp {
+    /// Returns the expiry time of a token that is created now.
+    package static func tokenExpiry(validSeconds: Int64) throws(CommandFailure) -> Timestamp {
         guard (60...tokenSecondsMax).contains(validSeconds) else { throw CommandFailure(description: "a token is valid for a minute to 30 days") }
         return WallClock.now.adding(milliseconds: validSeconds * 1_000)
     }
@@ -86,13 +88,13 @@ package struct AdminHandler: Sendable {
 extension AdminHandler.Answer {
     package static var unknownRequest: Self { Self(error: "the running node does not know this request; run the same version of conclave") }
 
-    /// The body is as `--format json` prints it.
+    /// Creates a response whose body is what `--format json` prints.
     package init(json value: some Encodable) {
         let bytes = JSONText.bytes(value)
         self.init(body: SecretBytes(copying: bytes.span.bytes))
     }
 
-    /// Shows a token, which `RunningNode.show(tokenIn:)` reads.
+    /// Creates a response that carries a token, which `RunningNode.show(tokenIn:)` parses.
     package init(token: SecretBytes, expiresAt: Timestamp) {
         self.init(body: SecretBytes(#"{"token":""#, token, #"","expires_at":\#(expiresAt.millisecondsSince1970 / 1_000)}"#))
     }

@@ -1,27 +1,29 @@
 package import AuditRecords
 package import FoundationEssentials
 
-/// What commands ask of a running node: one line of JSON over the socket in the data directory, which only the directory's
-/// owner can reach. The answer is one line that says how it went, then a body to the end.
+/// A request from a CLI command to a running node: one line of JSON over the socket in the data directory, which only
+/// the directory's owner can reach. The response is one result line, followed by a body until the connection closes.
 ///
-/// The line is an object with one member, whose name no other request has. Commands and nodes of two releases must understand each other.
+/// The request line is an object with one member, whose name is unique among requests. Commands and nodes of two
+/// releases must interoperate.
 package protocol AdminRequest: Codable, Sendable {
-    /// The name of that member: the line is `{"ENVELOPE":{"_0":REQUEST}}`. Nil for an enum whose cases are such names themselves.
+    /// The name of the request's single member: the line is `{"ENVELOPE":{"_0":REQUEST}}`. Nil for an enum whose case
+    /// names serve as the member names.
     static var envelope: String? { get }
-    /// How long the node may be silent before and within its answer, in seconds. A change waits for the cluster to agree.
-    var patienceSeconds: Int { get }
-    /// What goes on record of the request; nil for a look at the cluster's condition.
+    /// How long the node may stay silent before or during its response, in seconds. A change must wait for consensus.
+    var timeoutSeconds: Int { get }
+    /// The fields of the request's audit record; nil for a status query, which is not audited.
     var auditFields: AuditFields? { get }
 }
 
 extension AdminRequest {
-    /// Without the line end.
+    /// Encodes the request as a line, without the newline.
     func line() throws -> Data {
         guard let envelope = Self.envelope else { return try JSONEncoder().encode(self) }
         return try JSONEncoder().encode([envelope: ["_0": self]])
     }
 
-    /// - Returns: Nil if the line is another request.
+    /// - Returns: Nil if the line is a different type of request.
     package init?(line: Data) {
         let request =
             if let envelope = Self.envelope {
@@ -34,8 +36,8 @@ extension AdminRequest {
     }
 }
 
-/// The first line of an answer.
+/// The first line of a response.
 struct AdminResult: Codable, Sendable {
-    /// Nil for done; else what went wrong, in a sentence.
+    /// Nil on success; otherwise the error message.
     var error: String?
 }

@@ -3,9 +3,9 @@ internal import CommandLine
 internal import Glibc
 package import NIOCore
 
-/// The process at the other end of the socket, as the kernel names it: `struct ucred` of unix(7).
+/// The process at the other end of the admin socket, as the OS kernel reports it: `struct ucred` in unix(7).
 package struct LocalCaller: Sendable {
-    /// Of the request that this task answers, if it is one for the record.
+    /// The caller of the request that the current task handles. Set only for audited requests.
     @TaskLocal package static var current: LocalCaller?
 
     private let process: pid_t
@@ -16,7 +16,8 @@ package struct LocalCaller: Sendable {
         try? await (channel as? any SocketOptionProvider)?.unsafeGetSocketOption(level: Int(SOL_SOCKET), name: SO_PEERCRED).get() as LocalCaller?
     }
 
-    /// All operators act as the owner of the data directory. Who has logged in stays the same through sudo.
+    /// The caller's login UID if available, otherwise its UID. All operators act as the data directory's owner, but the
+    /// login UID survives sudo.
     package var name: String {
         let login = (try? TextFile.read("/proc/\(process)/loginuid")).flatMap { uid_t($0.trimmed) }.flatMap { $0 == .max ? nil : $0 }
         return "uid:\(login ?? user)"

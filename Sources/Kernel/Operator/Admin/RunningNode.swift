@@ -2,7 +2,7 @@ package import ArgumentParser
 package import CommandLine
 package import Crypto
 
-/// The options of a command that asks the node on this machine.
+/// The options of a command that sends requests to the node on this machine.
 package struct RunningNode: ParsableArguments {
     @Option(help: "Directory of a node that runs on this machine. (or CONCLAVE_DATA_DIR)")
     package var dataDir: String?
@@ -12,19 +12,19 @@ package struct RunningNode: ParsableArguments {
 
     package init() {}
 
-    package func ask(_ request: some AdminRequest) throws -> SecretBytes { try AdminClient(directory: DataDirectory(flag: dataDir)).ask(request) }
+    package func sendRequest(_ request: some AdminRequest) throws -> SecretBytes { try AdminClient(directory: DataDirectory(flag: dataDir)).sendRequest(request) }
 
     package func status() throws -> (status: ClusterStatus, json: SecretBytes) { try AdminClient(directory: DataDirectory(flag: dataDir)).status() }
 
     package func show(tokenIn answer: SecretBytes) throws {
         if format == .json { return FileHandles.print(answer) }
-        // {"token":"...",...}: what stands between the third and the fourth quotation mark.
+        // In {"token":"...",...}, the token is between the third and the fourth quotation mark.
         answer.withUnsafeBytes { bytes in
             let parts = bytes.split(separator: UInt8(ascii: "\""), omittingEmptySubsequences: false)
             if parts.count > 3 { FileHandles.print(SecretBytes(copying: UnsafeRawBufferPointer(rebasing: parts[3]))) }
         }
     }
 
-    /// Says that something is done.
-    package func done(_ sentence: String) { FileHandles.print(format == .json ? "{\"done\":true}\n" : sentence + "\n") }
+    /// Prints a success message, or `{"done":true}` in JSON format.
+    package func printSuccess(_ message: String) { FileHandles.print(format == .json ? "{\"done\":true}\n" : message + "\n") }
 }

@@ -3,7 +3,7 @@ internal import State
 
 internal import struct Raft.NodeID
 
-/// How far a rotation of the cluster's authority is.
+/// The progress of a rotation of the cluster's CA.
 struct AuthorityReport: Codable, Sendable {
     /// See ``AuthorityRotation/Phase``.
     enum Phase: String, Codable, Sendable {
@@ -11,29 +11,29 @@ struct AuthorityReport: Codable, Sendable {
     }
 
     var phase: Phase
-    /// Nodes that have not done their part of the phase.
+    /// The nodes that have not completed the phase.
     var waitingForNodes: [UInt64]
-    /// Paired regions that have not confirmed the authorities of the phase.
+    /// The paired regions that have not confirmed the phase's CAs.
     var waitingForRegions: [String]
-    /// Those of them that are told nothing, because they are paused.
+    /// The regions in `waitingForRegions` that receive no updates because they are paused.
     var pausedRegions: [String]
 
     var isWaiting: Bool { !waitingForNodes.isEmpty || !waitingForRegions.isEmpty }
 
-    var sentence: String {
+    var summary: String {
         let work =
             switch phase {
             case .trusting: isWaiting ? "handing out the new authority" : "both authorities are trusted"
             case .switching: "replacing the certificates"
             case .dropping: "dropping the old authority"
             }
-        if isWaiting { return "Authority rotation: \(work). It waits for \(awaited)." }
+        if isWaiting { return "Authority rotation: \(work). It waits for \(pendingDescription)." }
         let next = phase == .trusting ? " When all clients trust both, run: conclave operator rotate-authority --finish" : ""
         return "Authority rotation: \(work)." + next
     }
 
-    /// Who is awaited, and what helps if that lasts.
-    var awaited: String {
+    /// Describes the nodes and regions that the rotation waits for, and what to do if the wait persists.
+    var pendingDescription: String {
         let nodes = waitingForNodes.map { "node \($0)" }.joined(separator: ", ")
         let regions = waitingForRegions.map { name in
             pausedRegions.contains(name)
@@ -51,8 +51,8 @@ extension AuthorityReport {
         case .switching: phase = .switching
         case .dropping: phase = .dropping
         }
-        waitingForNodes = step.awaitedNodes.map(\.raw)
-        waitingForRegions = step.awaitedClusters.map(\.name)
-        pausedRegions = step.awaitedClusters.filter(\.isPaused).map(\.name)
+        waitingForNodes = step.pendingNodes.map(\.raw)
+        waitingForRegions = step.pendingClusters.map(\.name)
+        pausedRegions = step.pendingClusters.filter(\.isPaused).map(\.name)
     }
 }

@@ -5,15 +5,15 @@ internal import NIOCore
 package import State
 internal import Synchronization
 
-/// What clients see of an ``AuthorityRotation``: the file `tls/ca.pem`, the API's certificate, and the end of their old connections.
-/// Safe from any thread.
+/// Applies an ``AuthorityRotation`` toward clients: updates `tls/ca.pem`, reissues the API certificate, and closes old
+/// connections. Thread-safe.
 package final class ClientTrust: Sendable {
     /// The API's listener.
     package struct Listener: Sendable {
         let server: HTTPServer
-        /// Nil where the certificate is the operator's own.
+        /// Nil if the operator supplies the certificate.
         let certificate: ServedCertificate?
-        /// Gives new connections a new certificate of the record's authority.
+        /// Issues a certificate from the record's CA, for use by new connections.
         let reissue: @Sendable (ClusterRecord) throws -> Void
 
         package init(server: HTTPServer, certificate: ServedCertificate?, reissue: @escaping @Sendable (ClusterRecord) throws -> Void) {
@@ -21,17 +21,19 @@ package final class ClientTrust: Sendable {
         }
     }
 
-    /// How long a connection with the old certificate may wait for its last request.
+    /// How long a connection that uses the old certificate may stay idle before its last request.
     private static let idleGrace = TimeAmount.seconds(3)
 
     private let listener = Mutex<Listener?>(nil)
 
     package init() {}
 
-    package func open(_ listener: Listener) { self.listener.withLock { $0 = listener } }
+    package func setListener(_ listener: Listener) { self.listener.withLock { $0 = listener } }
 
-    /// - Returns: False while the node does not serve clients yet.
-    package func follow(_ record: ClusterRecord, in directory: DataDirectory) async throws -> Bool {
+    /// Updates the trust bundle, the certificate and the connections to match `record`.
+    ///
+    /// - Returns: False if the node does not serve clients yet.
+    package func apply(_ record: ClusterRecord, in directory: DataDirectory) async throws -> Bool {
         guard let listener = listener.withLock({ $0 }) else { return false }
         try TextFile.write(record.trustedPEM, to: directory.authorityCertificateFile)
         guard let certificate = listener.certificate else { return true }

@@ -7,7 +7,7 @@ internal import Telemetry
 
 internal import struct Raft.NodeID
 
-/// The operator's two steps of an ``AuthorityRotation``. Each may be asked for again.
+/// The operator's two steps of an ``AuthorityRotation``. Each request is safe to repeat.
 extension ClusterHandler {
     func rotateAuthority(finishing: Bool) async throws -> Answer {
         guard member.node.board.featureLevel >= .v0_9 else {
@@ -23,15 +23,15 @@ extension ClusterHandler {
         return Answer()
     }
 
-    /// - Returns: Nil if the step has begun already.
+    /// - Returns: The command that begins the rotation, or nil if this step has already begun.
     private func firstStep() async throws -> Command? {
-        let view = try await member.look()
+        let view = try await member.refreshView()
         if let step = try member.authorityStep(by: view) {
-            guard step.phase.endsByItself else { return nil }
+            guard step.phase.endsAutomatically else { return nil }
             throw CommandFailure(
                 description: "the last rotation is still at its second step; watch it with: conclave operator rotate-authority --finish")
         }
-        // An authority that is not valid yet by the other clocks would lock every node out.
+        // A CA that is not yet valid according to the other nodes' clocks would lock every node out.
         let now = WallClock.seconds
         if let other = view.others.first(where: { abs(($0.clock.map { $0 / 1_000 } ?? now) - now) > CertificateAuthority.clockSkewSeconds }) {
             throw CommandFailure(description: "the clocks of this node and node \(other.id) differ by more than five minutes; set them first")
@@ -40,25 +40,26 @@ extension ClusterHandler {
         return .cluster(.authority(.begin(nextPEM: next.authorityPEM, sealedNextKey: next.sealedKey)))
     }
 
-    /// - Returns: Nil if the step has begun already.
+    /// - Returns: The command that ends the first phase, or nil if this step has already begun.
     private func secondStep() async throws -> Command? {
         guard let step = try await settledStep() else {
             throw CommandFailure(description: "no rotation of the authority is under way; begin one with: conclave operator rotate-authority")
         }
-        if step.phase.endsByItself { return nil }
+        if step.phase.endsAutomatically { return nil }
         guard step.isComplete else {
-            throw CommandFailure(description: "the old authority stays, because dropping it now could lock out \(AuthorityReport(step).awaited)")
+            throw CommandFailure(description: "the old authority stays, because dropping it now could lock out \(AuthorityReport(step).pendingDescription)")
         }
         return step.advance
     }
 
-    /// A node that has just started takes a moment to say that it has done its part, so those that answer get up to ten seconds.
+    /// Returns the rotation's progress. Waits up to ten seconds for responding nodes, because a node that has just
+    /// started needs a moment to report that it has completed the phase.
     private func settledStep() async throws -> AuthorityStep? {
         let deadline = ContinuousClock.now + .seconds(10)
         while true {
-            let view = try await member.look()
+            let view = try await member.refreshView()
             guard let step = try member.authorityStep(by: view) else { return nil }
-            let isSettling = !step.phase.endsByItself && view.all.contains { step.awaitedNodes.contains(NodeID($0.id)) }
+            let isSettling = !step.phase.endsAutomatically && view.all.contains { step.pendingNodes.contains(NodeID($0.id)) }
             guard isSettling, ContinuousClock.now < deadline else { return step }
             try await Task.sleep(for: .milliseconds(200))
         }

@@ -12,8 +12,8 @@ package struct RotateAuthority: AsyncParsableCommand {
             Example:
               conclave operator rotate-authority --data-dir /var/lib/conclave
             """)
-    /// The node is asked five times a second, and progress is shown at most every two seconds.
-    private static let looksPerLine = 10
+    /// The node is polled five times a second, so progress is printed at most every two seconds.
+    private static let pollsPerLine = 10
 
     @OptionGroup var node: RunningNode
     @Flag(help: "The second step. A client that does not trust the new authority can no longer connect.")
@@ -24,26 +24,26 @@ package struct RotateAuthority: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
-        _ = try node.ask(ClusterRequest.rotateAuthority(finishing: finish))
-        if endsAtOnce { return node.done("The step has begun. 'conclave cluster status' shows how far it is.") }
+        _ = try node.sendRequest(ClusterRequest.rotateAuthority(finishing: finish))
+        if endsAtOnce { return node.printSuccess("The step has begun. 'conclave cluster status' shows how far it is.") }
         var shown = ""
-        for look in 1... {
+        for poll in 1... {
             guard let report = try report(), isRunning(report) else { break }
-            if node.format == .text, look.isMultiple(of: Self.looksPerLine), report.sentence != shown {
-                FileHandles.print(report.sentence + "\n")
-                shown = report.sentence
+            if node.format == .text, poll.isMultiple(of: Self.pollsPerLine), report.summary != shown {
+                FileHandles.print(report.summary + "\n")
+                shown = report.summary
             }
             try await Task.sleep(for: .milliseconds(200))
         }
-        node.done(finish ? Self.finished : Self.begun)
+        node.printSuccess(finish ? Self.secondStepMessage : Self.firstStepMessage)
     }
 
-    private static let begun = """
+    private static let firstStepMessage = """
         Nodes and paired regions trust the old and the new authority. Next:
         1. Give every client, and pods that join, the bundle of both: conclave cluster authority
         2. Run: conclave operator rotate-authority --finish
         """
-    private static let finished = """
+    private static let secondStepMessage = """
         No node and no paired region trusts the old authority any more, and unused tokens for nodes and regions are void. Next:
         1. Give every client, and pods that join, the new authority alone: conclave cluster authority
         2. Save a snapshot, here and in each paired region: an older one brings the old authority back.

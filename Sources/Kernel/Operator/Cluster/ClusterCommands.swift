@@ -3,7 +3,7 @@ package import CommandLine
 internal import Crypto
 internal import Glibc
 
-/// `conclave cluster ...`: what a running cluster is asked and told, through one of its nodes on this machine.
+/// `conclave cluster ...`: the commands that inspect and manage a running cluster through a node on this machine.
 package enum ClusterCommands {
     package static func all<Main: Program>(of program: Main.Type) -> [any ParsableCommand.Type] {
         [
@@ -27,22 +27,23 @@ extension ClusterCommands {
                     """)
         }
 
-        @OptionGroup var options: LookOptions
+        @OptionGroup var options: AdminQueryOptions
 
         func run() async throws {
             let status: ClusterStatus
             do {
-                status = try await options.connect().ask(GetClusterStatus())
+                status = try await options.connect().send(GetClusterStatus())
             } catch {
-                FileHandles.say("Error: \(error)")
+                FileHandles.printToStandardError("Error: \(error)")
                 throw ExitCode(3)
             }
             if options.format == .json {
                 FileHandles.print(JSONText.line(status))
             } else {
                 FileHandles.print(coloured: ClusterTable.text(status, flags: Main.statusFlags))
-                // The caller may lack the right, and the exit status does not depend on the findings.
-                if let report = try? await options.connect().ask(GetStatus()) { FileHandles.print(coloured: report.mention) }
+                // Ignore errors: the caller may not have permission, and the exit status does not depend on the
+                // findings.
+                if let report = try? await options.connect().send(GetStatus()) { FileHandles.print(coloured: report.summaryLine) }
             }
             switch status.health {
             case .healthy: return
@@ -67,7 +68,7 @@ extension ClusterCommands {
         }
     }
 
-    /// A container has no other program that could show the file.
+    /// This command exists because the container image has no other program that could print the file.
     struct Authority: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "authority", abstract: "Show the certificate of the cluster's authority, for clients to trust.",
@@ -85,7 +86,7 @@ extension ClusterCommands {
             static let configuration = CommandConfiguration(
                 commandName: "create", abstract: "Create a token that lets one node join. The token is shown once.",
                 discussion: """
-                    Give the token to the new node in the environment variable \(Variables.joinToken) or in a file that only its owner can read.
+                    Give the token to the new node in the environment variable \(EnvironmentVariables.joinToken) or in a file that only its owner can read.
 
                     Example:
                       conclave cluster token create --valid-for 1h --data-dir /var/lib/conclave
@@ -95,7 +96,7 @@ extension ClusterCommands {
             var validFor = "1h"
 
             func run() async throws {
-                try node.show(tokenIn: try node.ask(ClusterRequest.createToken(validSeconds: try Duration.seconds(validFor))))
+                try node.show(tokenIn: try node.sendRequest(ClusterRequest.createToken(validSeconds: try DurationText.seconds(validFor))))
             }
         }
     }
@@ -110,7 +111,7 @@ extension ClusterCommands {
             let status = try node.status().status
             let members = status.nodes.filter { $0.role != "unreachable" }.map(\.peerAddress)
             let steps = Steps(
-                join: members, tokenCommand: "conclave cluster token create --data-dir \(try DataDirectory(flag: node.dataDir).path.forShell)",
+                join: members, tokenCommand: "conclave cluster token create --data-dir \(try DataDirectory(flag: node.dataDir).path.shellQuoted)",
                 serveCommand:
                     "conclave serve --data-dir DIRECTORY --listen HOST:PORT --peer-listen HOST:PORT --join \(members.joined(separator: ","))")
             if node.format == .json { return FileHandles.print(JSONText.line(steps)) }
@@ -125,10 +126,10 @@ extension ClusterCommands {
         }
 
         private struct Steps: Encodable {
-            /// The members that answer.
+            /// The peer addresses of the members that respond.
             let join: [String]
             let tokenCommand: String
-            let tokenVariable = Variables.joinToken
+            let tokenVariable = EnvironmentVariables.joinToken
             let serveCommand: String
         }
     }
@@ -149,7 +150,7 @@ extension ClusterCommands {
 
         func run() async throws {
             try running.remove(node: id)
-            running.done("Node \(id) is removed.")
+            running.printSuccess("Node \(id) is removed.")
         }
     }
 
@@ -163,25 +164,25 @@ extension ClusterCommands {
         @Option(name: .customLong("with"), help: "The id of the node that replaces the lost node.")
         var successor: UInt64
 
-        /// How long a node that has just joined may take until this one has heard of it, and from it.
-        private static let introduction = Swift.Duration.seconds(10)
+        /// How long to wait for a newly joined node to appear in the registry and respond.
+        private static let joinTimeout = Swift.Duration.seconds(10)
 
         func run() async throws {
-            // What follows would remove it.
+            // Without this check, the steps below would remove the successor itself.
             guard id != successor else {
                 throw CommandFailure(description: "node \(id) cannot take its own place; name the lost node with --node, and the new one with --with")
             }
-            let deadline = ContinuousClock.now + Self.introduction
-            while let problem = try objection() {
+            let deadline = ContinuousClock.now + Self.joinTimeout
+            while let problem = try successorProblem() {
                 guard ContinuousClock.now < deadline else { throw CommandFailure(description: problem) }
                 try await Task.sleep(for: .milliseconds(100))
             }
             try running.remove(node: id)
-            running.done("Node \(successor) has taken the place of node \(id).")
+            running.printSuccess("Node \(successor) has taken the place of node \(id).")
         }
 
-        /// Why the successor cannot take the place now.
-        private func objection() throws -> String? {
+        /// Returns why the successor cannot replace the node yet, or nil if it can.
+        private func successorProblem() throws -> String? {
             guard let row = try running.status().status.nodes.first(where: { $0.id == successor }), row.state == "active" else {
                 return "node \(successor) does not belong to the cluster; let it join first (conclave cluster add)"
             }
@@ -198,32 +199,32 @@ extension ClusterCommands {
         var target: UInt64?
 
         func run() async throws {
-            _ = try running.ask(ClusterRequest.transferLeadership(to: target))
-            running.done("The leadership is handed over.")
+            _ = try running.sendRequest(ClusterRequest.transferLeadership(to: target))
+            running.printSuccess("The leadership is handed over.")
         }
     }
 }
 
 extension RunningNode {
-    /// Says on standard error what could not be saved of the node.
+    /// Removes a node, and prints warnings on standard error about any of its data that could not be saved.
     fileprivate func remove(node id: UInt64) throws {
-        let answer = try ask(ClusterRequest.removeNode(id))
-        for warning in (try? JSONText.value(RemovalReport.self, from: answer))?.warnings ?? [] { FileHandles.say(warning) }
+        let answer = try sendRequest(ClusterRequest.removeNode(id))
+        for warning in (try? JSONText.value(RemovalReport.self, from: answer))?.warnings ?? [] { FileHandles.printToStandardError(warning) }
     }
 }
 
-/// A length of time on the command line.
-package enum Duration {
+/// Parses and formats command-line durations, such as `30m` or `2d`.
+package enum DurationText {
     private static let units: [(letter: Character, seconds: Int64)] = [("d", 86_400), ("h", 3_600), ("m", 60), ("s", 1)]
 
-    /// As one would give it.
+    /// Formats a duration in the largest unit that divides it evenly.
     package static func text(_ seconds: Int64) -> String {
         units.first { seconds % $0.seconds == 0 }.map { "\(seconds / $0.seconds)\($0.letter)" } ?? ""
     }
 
     package static func seconds(_ text: String) throws(CommandFailure) -> Int64 {
         let length = text.trimmed.lowercased()
-        // Weeks are read, and written as days.
+        // Weeks are accepted as input, but formatted as days.
         let unit = length.last == "w" ? 7 * 86_400 : units.first { $0.letter == length.last }?.seconds
         guard let unit, let number = Int64(length.dropLast()), (1...100_000_000).contains(number) else {
             throw CommandFailure(description: "'\(text)' is not a length of time like 30m, 1h or 2d")

@@ -10,7 +10,7 @@ internal import State
 
 internal import struct Raft.NodeID
 
-/// Answers the ``ClusterRequest``s of a running node. Safe from any thread.
+/// Handles a running node's ``ClusterRequest``s. Thread-safe.
 struct ClusterHandler: Sendable {
     typealias Answer = AdminHandler.Answer
 
@@ -48,10 +48,11 @@ struct ClusterHandler: Sendable {
         return Answer(stream: { [member] stream in try member.sendSnapshot(isCancelled: { stream.isEnded }, to: { stream.send($0) }) })
     }
 
-    /// The body is a ``RotateKeys/Accepted``. Before release 0.9 the session key stays, and a request to end the sessions is refused.
+    /// The response body is a ``RotateKeys/Accepted``. Before release 0.9 the session key is not replaced, and a
+    /// request to end sessions is refused.
     private func rotateKeys(endsSessions: Bool) async throws -> Answer {
         let replacesSessionKey = endsSessions || member.node.board.featureLevel >= .v0_9
-        let outcome = try await member.change(.rekey(replacesSessionKey ? .askWithSessionKey(endsSessions: endsSessions) : .ask))
+        let outcome = try await member.change(.rekey(replacesSessionKey ? .requestWithSessionKey(endsSessions: endsSessions) : .request))
         guard outcome == .done else { return Answer(error: "the key rotation cannot begin: \(outcome)") }
         return Answer(json: RotateKeys.Accepted(replacesSessionKey: replacesSessionKey))
     }
@@ -59,7 +60,7 @@ struct ClusterHandler: Sendable {
     // MARK: Tokens
 
     private func createToken(validSeconds: Int64) async throws -> Answer {
-        let expiresAt = try AdminHandler.tokenEnd(validSeconds: validSeconds)
+        let expiresAt = try AdminHandler.tokenExpiry(validSeconds: validSeconds)
         guard let record = try member.registry()?.cluster else { return Answer(error: "this node has not caught up with the cluster yet; try again") }
         let token = JoinToken.make(authority: try Certificate(pem: record.authorityPEM))
         let outcome = try await member.change(.cluster(.createJoinToken(hash: token.secretHash, expiresAt: expiresAt)))
@@ -74,15 +75,15 @@ struct ClusterHandler: Sendable {
             try await member.catchUp()
             return Answer(json: TrustedPods(try member.podTrust()))
         case .trust(let trust):
-            guard trust.isReadable else {
+            guard trust.isDecodable else {
                 return Answer(error: "issuer, audience and service account of the token may have 2,048 bytes each, and the key set 128 KiB")
             }
             outcome = try await member.change(.pods(.trust(trust)))
         case .trustByFetchedKeys(_, let text, let file):
             try await member.catchUp()
-            let token = try PodTrust.token(text, of: file)
+            let token = try PodTrust.parseToken(text, of: file)
             let keys: JSONWebKeySet
-            do { keys = try await member.fetchedKeys.keys(for: token) } catch { return Answer(error: "\(error)") }
+            do { keys = try await member.keyFetcher.keys(for: token) } catch { return Answer(error: "\(error)") }
             var trust = try PodTrust(like: token, of: file, by: keys)
             trust.keySet = ""
             let result = try await answer(.trust(trust))
@@ -94,7 +95,8 @@ struct ClusterHandler: Sendable {
 
     // MARK: Nodes
 
-    /// Returns when the node has left the membership, or can only leave later; for this node itself when it is certain to leave.
+    /// Removes a node. Returns once it has left the membership, or cannot leave until more nodes respond. If it is this
+    /// node, returns as soon as the removal is committed.
     private func remove(_ id: NodeID) async throws -> Answer {
         let view = try await currentView()
         if let refusal = try refusal(toRemove: id, by: view) { return Answer(error: refusal) }
@@ -103,11 +105,11 @@ struct ClusterHandler: Sendable {
             report.warnings.append("Node \(id) has confirmed writes that the others lack. Keep its data directory until you have restored them.")
         }
         for observer in observers { report.warnings += try await observer.prepareRemoval(of: id.raw) }
-        // The observers may take many seconds, in which another node can fail or be removed.
+        // Check again: the observers may take many seconds, during which another node can fail or be removed.
         if let refusal = try refusal(toRemove: id, by: try await currentView()) { return Answer(error: refusal) }
         let outcome = try await member.change(.cluster(.removeNode(id)))
         guard case .done = outcome else { return Answer(error: "node \(id) cannot be removed: \(Self.reason(outcome))") }
-        // This node ends as soon as it has left, and could not answer any more.
+        // This node exits as soon as it has left the membership, and could then no longer respond.
         if id == member.node.id { return Answer(json: report) }
         for _ in 0..<300 {
             if !member.node.board.facts.membership.membership.contains(id) { return Answer(json: report) }
@@ -119,19 +121,20 @@ struct ClusterHandler: Sendable {
         return Answer(error: ([problem] + report.warnings).joined(separator: ". "))
     }
 
-    /// Asks every node for its status, once this node's registry is up to date.
+    /// Requests every node's status, once this node's registry is up to date.
     private func currentView() async throws -> ClusterView {
         try await member.catchUp()
-        return try await member.look()
+        return try await member.refreshView()
     }
 
-    /// Why the removal would cost the majority, or nil. The consensus core checks this too, but by then the registry has removed the node permanently.
+    /// Returns a refusal if the removal would lose quorum; otherwise nil. The Raft core checks this too, but by then
+    /// the registry has already removed the node permanently.
     private func refusal(toRemove id: NodeID, by view: ClusterView) throws -> String? {
         let active = try node.store.nodes().filter { $0.state == .active }.map(\.id)
         let voters = member.node.board.facts.membership.membership.allVoters
         let failed = view.failedNodes(blockingRemovalOf: id, active: active, voters: voters)
         guard !failed.isEmpty else { return nil }
-        let names = ClusterFindings.names(failed.map(\.raw))
+        let names = ClusterFindings.describeNodes(failed.map(\.raw))
         return "node \(id) is not removed: it answers, and the cluster would have no majority without it; first bring back or remove \(names)"
     }
 

@@ -1,36 +1,37 @@
 package import AuditRecords
 internal import State
 
-/// What the kernel's commands ask of a running node. ``ClusterHandler`` answers.
+/// The requests that the kernel's CLI commands send to a running node. ``ClusterHandler`` handles them.
 package enum ClusterRequest: AdminRequest {
-    /// The body is a ``ClusterStatus``.
+    /// The response body is a ``ClusterStatus``.
     case status
-    /// The body is a ``StatusReport``.
+    /// The response body is a ``StatusReport``.
     case findings
     case createToken(validSeconds: Int64)
     case pods(PodsRequest)
     case removeNode(UInt64)
     case transferLeadership(to: UInt64?)
-    /// The body is an image of the state, sealed. `isLocal`: of what this node has, without asking the others whether that is all.
+    /// The response body is an encrypted image of the state. With `isLocal`, the node uses its own state without first
+    /// catching up with the cluster.
     case snapshot(isLocal: Bool)
-    /// Whether the cluster stays at its level; answered when the other nodes have heard of it.
+    /// Sets whether the cluster stays at its feature level. Answered once the other nodes have received the change.
     case holdUpgrade(Bool)
-    /// Answered when the cluster has noted it.
+    /// Answered once the cluster has recorded the request.
     case rotateKeys
-    /// A request of its own, so that a node of an older release refuses it.
+    /// A separate request, so that a node with an older release rejects it.
     case rotateKeysAndEndSessions
-    /// The first or the second step; answered when the cluster has noted it.
+    /// Starts the first or the second step. Answered once the cluster has recorded the request.
     case rotateAuthority(finishing: Bool)
-    /// The body is a ``ClusterVerify/Report``.
+    /// The response body is a ``ClusterVerify/Report``.
     case verify
-    /// The body is a ``ClusterVerify/RepairPlan``. Nothing changes unless it is confirmed.
+    /// The response body is a ``ClusterVerify/RepairPlan``. Nothing changes unless `isConfirmed` is true.
     case repairStates(from: UInt64, isConfirmed: Bool)
-    /// The body is a ``Compact/Report``.
+    /// The response body is a ``Compact/Report``.
     case compact
 
     package static var envelope: String? { nil }
 
-    package var patienceSeconds: Int {
+    package var timeoutSeconds: Int {
         switch self {
         case .status, .findings: 10
         case .verify, .compact: 3_600

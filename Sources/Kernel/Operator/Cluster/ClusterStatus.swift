@@ -1,9 +1,9 @@
-/// The body of the answer to ``ClusterRequest/status``.
+/// The response body of ``ClusterRequest/status``.
 package struct ClusterStatus: Sendable {
     package enum Health: String, Codable, Sendable {
         case healthy
-        /// Something wants attention: a node is away, is short of space, has a wrong clock or cannot write its audit trail,
-        /// or no leader is elected yet.
+        /// Something needs attention: a node is unreachable, is low on disk space, has a wrong clock or cannot write
+        /// its audit trail; or no leader is elected yet.
         case degraded
         case noQuorum = "no quorum"
     }
@@ -12,9 +12,9 @@ package struct ClusterStatus: Sendable {
         package var id: UInt64
         var peerAddress: String
         var apiAddress: String
-        /// `unreachable` for a node that has not answered for some seconds.
+        /// The node's role, or `unreachable` if it has not responded for several seconds.
         package var role: String
-        /// Whom the node follows; nil when it knows of no leader.
+        /// The leader that the node follows; nil if it knows of none.
         package var leader: UInt64?
         package var voter: Bool
         var term: UInt64?
@@ -25,53 +25,55 @@ package struct ClusterStatus: Sendable {
         package var diskLow: Bool?
         var certificateDays: Int?
         var version: String
-        /// The highest level that the node's program knows; nil for one of release 0.1, and for one that does not answer.
+        /// The highest feature level that the node supports; nil if it runs release 0.1 or does not respond.
         var levelMax: UInt16?
         var state: String
         package var stateHash: String?
         package var stateHashIndex: UInt64?
         /// See ``NodeStatus/audit``.
         package var audit: String?
-        /// A ``ClockVerdict``; nil for a node that does not answer.
+        /// A ``ClockVerdict``; nil if the node does not respond.
         var clock: String?
-        /// True for an `unreachable` node that says that it waits for its keys; else nil.
+        /// True if an `unreachable` node reports that it is waiting for its keys; otherwise nil.
         var sealed: Bool?
         /// See ``NodeStatus/isDiskHanging``.
         var diskHangs: Bool?
         /// See ``NodeStatus/conflictIndex``.
         var conflictIndex: UInt64?
-        /// Nil for a node that does not answer, or runs a release before 0.10.0.
+        /// Nil if the node does not respond, or runs a release before 0.10.0.
         var verification: NodeVerification?
     }
 
     var clusterID: String
     var region: String
-    /// The node that answers.
+    /// The node that produced this status.
     package var node: UInt64
     var leader: UInt64?
     var term: UInt64
     package var nodes: [Row]
     package var health: Health
-    /// How many more voting nodes may be lost until the cluster stops serving; nil without a majority, and from a node of an older release.
+    /// How many more voters can fail before the cluster stops serving. Nil without quorum, or if the reporting node
+    /// runs an older release.
     var toleratedLosses: Int?
-    /// What all members have in common; see ``FeatureLevel``. Nil from a node of release 0.1.
+    /// The cluster's ``FeatureLevel``. Nil if the reporting node runs release 0.1.
     package var level: UInt16?
-    /// Whether the operator keeps it there.
+    /// Whether the operator holds the cluster at its current level.
     var upgradeHeld: Bool?
-    /// Whether rows of the state are still to be moved to the layout of the level. Nil from a node of an older release.
+    /// Whether state rows still need to be migrated to the level's layout. Nil if the reporting node runs an older
+    /// release.
     var migrating: Bool?
-    /// Nil from a node of an older release.
+    /// Nil if the reporting node runs an older release.
     package var keys: KeysReport?
-    /// Nil while none runs.
+    /// Nil if no CA rotation is in progress.
     var authorityRotation: AuthorityReport?
-    /// Whether each ``StatusFlag`` holds, by its name. A node of an older release may know fewer.
+    /// The value of each ``StatusFlag``, by name. A node with an older release may report fewer flags.
     var flags: [String: Bool] = [:]
 }
 
-/// In JSON the flags stand beside the other members.
+/// In JSON, the flags are top-level members alongside the other properties.
 extension ClusterStatus: Codable {
     private enum Member: String, CodingKey {
-        // As the coders of snake case write an abbreviation.
+        // Spelled the way that the snake-case key strategies convert an abbreviation.
         case clusterID = "clusterId"
         case region, node, leader, term, nodes, health, toleratedLosses, level, upgradeHeld, migrating, keys, authorityRotation
     }

@@ -1,9 +1,9 @@
 internal import CommandLine
 internal import Node
 
-/// The cluster's status as a table for people.
+/// Formats the cluster's status as a human-readable table.
 enum ClusterTable {
-    /// - Parameter flags: Those that this program has words for.
+    /// - Parameter flags: The flags for which this program has a notice to print.
     static func text(_ status: ClusterStatus, flags: [StatusFlag] = []) -> ColouredText {
         let heads = ["ID", "PEERS", "CLIENTS", "ROLE", "TERM", "APPLIED", "LAG", "DISK FREE", "CERT DAYS", "VERSION"]
         func number(_ value: (some BinaryInteger)?) -> String { value.map { "\($0)" } ?? "-" }
@@ -16,13 +16,13 @@ enum ClusterTable {
         }
         let leader = status.leader.map { "node \($0)" } ?? "none"
         let table = TextTable.coloured(heads, rows) { row, column in colour(of: status.nodes[row], under: heads[column]) }
-        let health = ColouredText(status.health.rawValue, status.health == .healthy ? .good : status.health == .degraded ? .doubtful : .bad)
+        let health = ColouredText(status.health.rawValue, status.health == .healthy ? .good : status.health == .degraded ? .warning : .bad)
         return "\(table)\nCluster \(status.clusterID), region \(status.region): \(health). Leader: \(leader). \(remarks(status, flags))"
     }
 
     private static func colour(of row: ClusterStatus.Row, under head: String) -> ColouredText.Colour? {
         switch head {
-        case "ROLE": !row.isAnswering ? .bad : row.leader != nil && row.voter && row.state == "active" ? .good : .doubtful
+        case "ROLE": !row.isAnswering ? .bad : row.leader != nil && row.voter && row.state == "active" ? .good : .warning
         case "DISK FREE": row.diskLow == true ? .bad : nil
         default: nil
         }
@@ -30,19 +30,19 @@ enum ClusterTable {
 
     private static func remarks(_ status: ClusterStatus, _ flags: [StatusFlag]) -> String {
         UpgradeReport(status).summary + "\n"
-            + outlook(status) + (status.keys?.sentence.map { $0 + "\n" } ?? "") + unrecorded(status.nodes) + clocks(status.nodes)
-            + sealed(status.nodes) + hanging(status.nodes) + notices(flags, status) + (status.authorityRotation.map { $0.sentence + "\n" } ?? "")
+            + faultToleranceNotice(status) + (status.keys?.progressMessage.map { $0 + "\n" } ?? "") + auditNotices(status.nodes) + clockNotices(status.nodes)
+            + sealedNotices(status.nodes) + hungDiskNotices(status.nodes) + flagNotices(flags, status) + (status.authorityRotation.map { $0.summary + "\n" } ?? "")
     }
 
-    private static func sealed(_ rows: [ClusterStatus.Row]) -> String {
+    private static func sealedNotices(_ rows: [ClusterStatus.Row]) -> String {
         rows.filter { $0.sealed == true }.map { "Node \($0.id) waits for its keys. Run 'conclave operator open' on its machine.\n" }.joined()
     }
 
-    private static func hanging(_ rows: [ClusterStatus.Row]) -> String {
+    private static func hungDiskNotices(_ rows: [ClusterStatus.Row]) -> String {
         rows.filter { $0.diskHangs == true }.map { "The disk of node \($0.id) hangs, so the node serves no clients.\n" }.joined()
     }
 
-    private static func clocks(_ rows: [ClusterStatus.Row]) -> String {
+    private static func clockNotices(_ rows: [ClusterStatus.Row]) -> String {
         let wrong = rows.filter { $0.clockVerdict == .wrong }.map {
             "The clock of node \($0.id) is more than five minutes from the majority's. The node takes no writes until you set it.\n"
         }
@@ -50,12 +50,12 @@ enum ClusterTable {
         return wrong.joined() + (isDisputed ? "No majority of the nodes agrees on the time. Writes are refused until you set the clocks.\n" : "")
     }
 
-    private static func notices(_ flags: [StatusFlag], _ status: ClusterStatus) -> String {
+    private static func flagNotices(_ flags: [StatusFlag], _ status: ClusterStatus) -> String {
         flags.filter { status.flags[$0.name] == true }.map { $0.notice + "\n" }.joined()
     }
 
-    /// Nodes that put no calls on record, in a cluster that is meant to.
-    private static func unrecorded(_ rows: [ClusterStatus.Row]) -> String {
+    /// Lists the nodes that do not audit calls, in a cluster that is meant to.
+    private static func auditNotices(_ rows: [ClusterStatus.Row]) -> String {
         let isAudited = rows.contains { $0.audit == "on" || $0.audit == "failing" }
         return rows.map { row in
             switch row.audit {
@@ -66,7 +66,7 @@ enum ClusterTable {
         }.joined()
     }
 
-    /// What a node does, in an operator's words.
+    /// Describes a node's role for an operator.
     private static func role(_ row: ClusterStatus.Row) -> String {
         switch row.role {
         case "unreachable": row.sealed == true ? "sealed" : "does not answer"
@@ -75,14 +75,14 @@ enum ClusterTable {
         case "recovering": "repairs its log"
         case "retired": "removed"
         case _ where row.conflictIndex != nil: "log conflict"
-        // Candidates of either kind, and followers that have lost theirs.
+        // This covers candidates, pre-candidates, and followers that have lost their leader.
         case _ where row.leader == nil: "looks for a leader"
         default: row.role
         }
     }
 
-    /// What another failure would mean.
-    private static func outlook(_ status: ClusterStatus) -> String {
+    /// Describes how many more node failures the cluster can tolerate.
+    private static func faultToleranceNotice(_ status: ClusterStatus) -> String {
         switch (status.health, status.toleratedLosses) {
         case (.noQuorum, _): "It serves again when more than half of the voting nodes answer.\n"
         case (_, 0?): "No further node may be lost, or the cluster stops serving.\n"

@@ -20,8 +20,8 @@ extension ClusterCommands {
         @Flag(help: "End the hold, and wait until the upgrade is finished. If a node runs an older release, name it and exit with status 1.")
         var activate = false
 
-        /// What is new begins a moment after the last node has said that it can.
-        private static let patience = Swift.Duration.seconds(10)
+        /// How long to wait for the level to rise, which happens shortly after the last node reports support for it.
+        private static let activationTimeout = Swift.Duration.seconds(10)
 
         func validate() throws {
             if hold && activate { throw ValidationError("choose one of --hold and --activate") }
@@ -29,12 +29,12 @@ extension ClusterCommands {
 
         func run() async throws {
             if hold || activate {
-                guard try isHeard() else { return try leaveWord() }
-                _ = try node.ask(ClusterRequest.holdUpgrade(hold))
+                guard try canNodeAcceptHold() else { return try writeHoldFile() }
+                _ = try node.sendRequest(ClusterRequest.holdUpgrade(hold))
             }
-            let deadline = ContinuousClock.now + Self.patience
+            let deadline = ContinuousClock.now + Self.activationTimeout
             var (status, json) = try node.status()
-            while activate, UpgradeReport(status).isAboutToRise, ContinuousClock.now < deadline {
+            while activate, UpgradeReport(status).isLevelAboutToRise, ContinuousClock.now < deadline {
                 try await Task.sleep(for: .milliseconds(100))
                 (status, json) = try node.status()
             }
@@ -44,41 +44,43 @@ extension ClusterCommands {
             if activate && !report.isComplete { throw ExitCode(1) }
         }
 
-        /// Whether a node runs here that knows what a hold is. A node that runs and does not answer is an error: it would read no word that is left.
-        private func isHeard() throws -> Bool {
+        /// Whether a node runs here that supports holds. A node that runs but does not respond is an error, because it
+        /// would not read a hold file written now.
+        private func canNodeAcceptHold() throws -> Bool {
             do {
                 return try node.status().status.level != nil
-            } catch is NoNodeRuns {
+            } catch is NodeNotRunning {
                 let directory = try DataDirectory(flag: node.dataDir)
-                try directory.checkIsOwn()
+                try directory.checkOwnedByCurrentUser()
                 try directory.takeLock(else: "it is starting or stopping, so try again in a moment")
                 return false
             }
         }
 
-        /// Nobody runs here who could be told, but who runs here next with this program or a later one will know.
-        private func leaveWord() throws {
+        /// Writes the hold to the data directory when no running node can accept it. The next node to start here, with
+        /// this release or a later one, reads it.
+        private func writeHoldFile() throws {
             let directory = try DataDirectory(flag: node.dataDir)
-            // The node must be able to read it.
-            try directory.checkIsOwn()
-            var word = try UpgradeHold.read(directory.upgradeHoldFile)
-            word.say(hold)
-            try word.write(to: directory.upgradeHoldFile)
-            node.done("Noted. When this node starts with the new release, the upgrade is \(hold ? "held" : "not held any more").")
+            // The node must be able to read the file, so this user must own the directory.
+            try directory.checkOwnedByCurrentUser()
+            var upgradeHold = try UpgradeHold.read(directory.upgradeHoldFile)
+            upgradeHold.setHeld(hold)
+            try upgradeHold.write(to: directory.upgradeHoldFile)
+            node.printSuccess("Noted. When this node starts with the new release, the upgrade is \(hold ? "held" : "not held any more").")
         }
     }
 }
 
-/// How far an upgrade is, in an operator's words.
+/// Describes the progress of an upgrade for an operator.
 struct UpgradeReport {
-    /// A node of release 0.1 does not tell it.
+    /// False if the status comes from release 0.1, which does not report a level.
     private let isLevelKnown: Bool
     private let level: FeatureLevel
-    /// What the newest program among the nodes knows.
-    private let next: FeatureLevel
-    /// Nodes that do not know it, as far as they have said.
-    private let behind: [ClusterStatus.Row]
-    /// Of a node that knows `next`, which this program may not know.
+    /// The highest level that any node supports.
+    private let targetLevel: FeatureLevel
+    /// The nodes that have not reported support for `targetLevel`.
+    private let outdatedNodes: [ClusterStatus.Row]
+    /// The version of a node that supports `targetLevel`. Used when this program does not know that level's release.
     private let newestVersion: String
     private let isHeld: Bool
     private let isMigrating: Bool
@@ -88,38 +90,38 @@ struct UpgradeReport {
         let next = status.nodes.map(known).max() ?? .v0_1
         isLevelKnown = status.level != nil
         level = FeatureLevel(rawValue: status.level ?? FeatureLevel.v0_1.rawValue)
-        self.next = next
-        behind = status.nodes.filter { known($0) < next }
+        self.targetLevel = next
+        outdatedNodes = status.nodes.filter { known($0) < next }
         newestVersion = status.nodes.first { known($0) == next }?.version ?? ""
         isHeld = status.upgradeHeld ?? false
         isMigrating = status.migrating ?? false
     }
 
-    var isAboutToRise: Bool { level < next && behind.isEmpty && !isHeld }
-    var isComplete: Bool { isLevelKnown && level >= next }
+    var isLevelAboutToRise: Bool { level < targetLevel && outdatedNodes.isEmpty && !isHeld }
+    var isComplete: Bool { isLevelKnown && level >= targetLevel }
 
-    /// For the end of `cluster status`.
+    /// The sentence that `cluster status` prints below its table.
     var summary: String {
-        let outlook = level < next ? ", an upgrade is \(isHeld ? "held" : "under way")" : isHeld ? ", the next upgrade is held" : ""
+        let outlook = level < targetLevel ? ", an upgrade is \(isHeld ? "held" : "under way")" : isHeld ? ", the next upgrade is held" : ""
         return "Release \(name(level))\(outlook)\(isMigrating ? ", the stored data is still being migrated" : "")."
     }
 
     var text: String {
         guard isLevelKnown else { return "This node runs the old release. Run this command on a node with the new release.\n" }
-        guard level < next else {
+        guard level < targetLevel else {
             let move = isMigrating ? " The nodes are still migrating their data, and serve meanwhile." : ""
             let outlook = isHeld ? "The next upgrade is held. To end the hold, run this command with --activate." : "There is nothing to do."
             return "The cluster is at release \(name(level)), the newest that its nodes run.\(move) \(outlook)\n"
         }
         var lines = ["The cluster is at release \(name(level)). Every node can roll back to that release."]
-        for row in behind {
-            let reason = row.role == "unreachable" ? "does not answer." : "has release \(row.version): start it with release \(name(next))."
+        for row in outdatedNodes {
+            let reason = row.role == "unreachable" ? "does not answer." : "has release \(row.version): start it with release \(name(targetLevel))."
             lines.append("Node \(row.id) \(reason)")
         }
         lines.append(
             isHeld
-                ? "The upgrade to release \(name(next)) is held. To finish it when every node runs that release, run this command with --activate."
-                : "The upgrade finishes by itself when every node runs release \(name(next)). After that, no node can roll back.")
+                ? "The upgrade to release \(name(targetLevel)) is held. To finish it when every node runs that release, run this command with --activate."
+                : "The upgrade finishes by itself when every node runs release \(name(targetLevel)). After that, no node can roll back.")
         return lines.joined(separator: "\n") + "\n"
     }
 

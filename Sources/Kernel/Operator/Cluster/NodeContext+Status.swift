@@ -7,8 +7,8 @@ internal import State
 internal import struct Raft.NodeID
 
 extension NodeContext {
-    /// The cluster as this node sees it now. It waits for no majority.
-    package func status() async throws -> ClusterStatus { try status(by: try await member.look()) }
+    /// Returns the cluster status as this node sees it now. Does not wait for a quorum.
+    package func status() async throws -> ClusterStatus { try status(by: try await member.refreshView()) }
 
     func status(by view: ClusterView) throws -> ClusterStatus {
         let own = view.own
@@ -39,16 +39,16 @@ extension NodeContext {
             nodes: rows, health: health == .healthy && keys.obstacle != nil ? .degraded : health, toleratedLosses: view.toleratedLosses(of: voters),
             level: member.node.board.facts.membership.membership.featureLevel, upgradeHeld: own.upgradeHold?.isHeld,
             migrating: try member.isMigrating(), keys: keys, authorityRotation: try member.authorityStep(by: view).map { AuthorityReport($0) },
-            flags: Dictionary(uniqueKeysWithValues: try flags.map { ($0.name, try $0.holds(self)) }))
+            flags: Dictionary(uniqueKeysWithValues: try flags.map { ($0.name, try $0.isSet(self)) }))
     }
 
     static func health(_ view: ClusterView, _ voters: [NodeID], _ rows: [ClusterStatus.Row]) -> ClusterStatus.Health {
         guard view.hasMajority(of: voters) else { return .noQuorum }
         guard let leader = view.leader else { return .degraded }
-        let isWell = rows.allSatisfy { row in
+        let areNodesHealthy = rows.allSatisfy { row in
             row.leader == leader.id && row.diskLow != true && row.voter && row.state == "active" && (row.certificateDays ?? 99) >= 3
                 && row.audit != "failing" && row.clockVerdict?.isContradicted != true && row.diskHangs != true && row.verification?.isSound != false
         }
-        return isWell && view.all.allSatisfy(view.hasCaughtUp) ? .healthy : .degraded
+        return areNodesHealthy && view.all.allSatisfy(view.hasCaughtUp) ? .healthy : .degraded
     }
 }

@@ -8,24 +8,25 @@ internal import Node
 package import State
 internal import Telemetry
 
-/// What `conclave cluster pods` asks of a running node: see ``ClusterRequest``.
+/// The admin socket requests of `conclave cluster pods`; see ``ClusterRequest``.
 package enum PodsRequest: Codable, Sendable {
-    /// The body is a ``TrustedPods``.
+    /// The response body is a ``TrustedPods``.
     case show
     case trust(PodTrust)
-    /// The node checks the token that `file` holds with the keys that it fetches. The body is a ``TrustedPods``.
+    /// The node verifies the token, which was read from `file`, with keys that it fetches from the issuer. The response
+    /// body is a ``TrustedPods``.
     case trustByFetchedKeys(issuer: String, token: String, file: String)
     case distrust
 }
 
-/// Whose pods may join, as operators see it. All nil: nobody's.
+/// Tells operators which pods may join. All members are nil if no pod may.
 struct TrustedPods: Codable, Sendable {
     var issuer: String?
     var audience: String?
     var serviceAccount: String?
-    /// Names of the issuer's keys, if the operator has given them.
+    /// IDs of the issuer's keys, if the operator supplied the keys.
     var keys: [String]?
-    /// True or nil.
+    /// True if nodes fetch the issuer's keys; otherwise nil, never false.
     var keysFetched: Bool?
 
     init(_ trust: PodTrust?) {
@@ -39,7 +40,7 @@ struct TrustedPods: Codable, Sendable {
 }
 
 extension PodTrust {
-    /// What a token says of its issuer, audience and service account, once its signature is found right.
+    /// Verifies the token's signature, then trusts its issuer, audience and service account.
     init(like token: WebIdentityToken, of file: String, by keys: JSONWebKeySet) throws(CommandFailure) {
         let identity: WebIdentity
         do { identity = try token.verify(by: keys, audiences: [token.audience]) } catch { throw Self.failure(error, of: file) }
@@ -47,7 +48,7 @@ extension PodTrust {
         self.init(issuer: identity.issuer, audience: identity.audience, subject: identity.subject, keySet: keys.text)
     }
 
-    static func token(_ text: String, of file: String) throws(CommandFailure) -> WebIdentityToken {
+    static func parseToken(_ text: String, of file: String) throws(CommandFailure) -> WebIdentityToken {
         do { return try WebIdentityToken(text, now: WallClock.seconds) } catch { throw failure(error, of: file) }
     }
 
@@ -58,7 +59,7 @@ extension PodTrust {
 }
 
 extension ClusterCommands {
-    /// `conclave cluster pods`: pods of Kubernetes join without an operator.
+    /// `conclave cluster pods`: lets Kubernetes pods join without an operator.
     struct Pods: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "pods", abstract: "Let pods join by the tokens of their service account, or show whose pods may.",
@@ -71,7 +72,7 @@ extension ClusterCommands {
             @OptionGroup var node: RunningNode
 
             func run() async throws {
-                let answer = try node.ask(ClusterRequest.pods(.show))
+                let answer = try node.sendRequest(ClusterRequest.pods(.show))
                 if node.format == .json { return FileHandles.print(answer) }
                 let decoder = JSONDecoder()
                 decoder.keyDecodingStrategy = .convertFromSnakeCase
@@ -108,22 +109,22 @@ extension ClusterCommands {
             var identityFile: String?
 
             func run() async throws {
-                guard let file = identityFile ?? Variables.text(Variables.name(of: "join-identity-file")) else {
+                guard let file = identityFile ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "join-identity-file")) else {
                     throw CommandFailure(description: "no token of a pod: run this in a pod that is a node, or give --identity-file")
                 }
                 let text = try PrivateFile.readText(file).revealed
                 let keySet = try keys.map { try JSONWebKeySet.read($0) }
-                let token = try PodTrust.token(text, of: file)
+                let token = try PodTrust.parseToken(text, of: file)
                 let subject: String
                 if let keySet {
                     let trust = try PodTrust(like: token, of: file, by: keySet)
-                    _ = try node.ask(ClusterRequest.pods(.trust(trust)))
+                    _ = try node.sendRequest(ClusterRequest.pods(.trust(trust)))
                     subject = trust.subject
                 } else {
-                    let answer = try node.ask(ClusterRequest.pods(.trustByFetchedKeys(issuer: token.issuer, token: text, file: file)))
+                    let answer = try node.sendRequest(ClusterRequest.pods(.trustByFetchedKeys(issuer: token.issuer, token: text, file: file)))
                     subject = try JSONText.value(TrustedPods.self, from: answer).serviceAccount ?? ""
                 }
-                node.done("Pods of \(subject) can join.")
+                node.printSuccess("Pods of \(subject) can join.")
             }
         }
 
@@ -134,8 +135,8 @@ extension ClusterCommands {
             @OptionGroup var node: RunningNode
 
             func run() async throws {
-                _ = try node.ask(ClusterRequest.pods(.distrust))
-                node.done("No pod can join by its token any more.")
+                _ = try node.sendRequest(ClusterRequest.pods(.distrust))
+                node.printSuccess("No pod can join by its token any more.")
             }
         }
     }

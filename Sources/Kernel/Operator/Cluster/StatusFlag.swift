@@ -1,12 +1,13 @@
-/// A member that the executable adds to the JSON of `conclave cluster status`, because scripts read it there. Anything new is a ``Finding``.
+/// A Boolean member that the executable adds to the JSON of `conclave cluster status` because scripts read it there.
+/// Report new conditions as a ``Finding`` instead.
 package struct StatusFlag: Sendable {
-    /// In camel case. The value is true or false.
+    /// The JSON member's name, in camel case.
     let name: String
-    /// What the operator reads while the value is true.
+    /// The message shown to the operator while the flag is set.
     let notice: String
-    let holds: @Sendable (NodeContext) throws -> Bool
+    let isSet: @Sendable (NodeContext) throws -> Bool
 
-    package init(_ name: String, notice: String, holds: @escaping @Sendable (NodeContext) throws -> Bool) {
-        (self.name, self.notice, self.holds) = (name, notice, holds)
+    package init(_ name: String, notice: String, isSet: @escaping @Sendable (NodeContext) throws -> Bool) {
+        (self.name, self.notice, self.isSet) = (name, notice, isSet)
     }
 }

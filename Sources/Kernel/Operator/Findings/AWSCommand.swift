@@ -1,25 +1,27 @@
 internal import CommandLine
 package import State
 
-/// Writes a command of the AWS CLI for advice, so that it is safe to paste.
+/// Formats an AWS CLI command for a finding's advice, so that it is safe to paste.
 package enum AWSCommand {
-    /// Without it an older CLI would call AWS. Whoever shows the advice replaces `ENDPOINT`; a command that still has it fails.
+    /// Without this option an older CLI would call AWS itself. The code that shows the advice replaces `ENDPOINT`; a
+    /// command that still has the placeholder fails.
     private static let endpointOption = "--endpoint-url ENDPOINT"
 
-    /// For a command that names its resource by ARN.
+    /// Formats a command that names its resource by ARN.
     ///
-    /// - Parameter words: After `aws`. Each is quoted if it needs that.
+    /// - Parameter words: The arguments after `aws`. Each is quoted if necessary.
     package static func text(_ words: String...) -> String { text(words) }
 
-    /// For a command that names its resource without the account. With a key of another account, it does nothing.
+    /// Formats a command that names its resource without the account. A guard makes it do nothing if run with another
+    /// account's key.
     package static func text(in account: AccountID, _ words: [String]) -> String {
         let check = text(["sts", "get-caller-identity", "--query", "Account", "--output", "text"])
         return "With a key of account \(account): \(check) | grep -x \(account) && \(text(words))"
     }
 
-    package static func lacksEndpoint(_ advice: String) -> Bool { advice.contains(endpointOption) }
+    package static func hasEndpointPlaceholder(_ advice: String) -> Bool { advice.contains(endpointOption) }
 
-    package static func filled(_ advice: String, endpoint: String) -> String {
+    package static func fillingPlaceholder(_ advice: String, endpoint: String) -> String {
         advice.replacing(endpointOption, with: "--endpoint-url \(endpoint.asShellWord)")
     }
 

@@ -1,29 +1,32 @@
 internal import Node
 internal import State
 
-/// What needs attention in the cluster as one node sees it: members, disks, clocks, keys and releases. Pure.
+/// Derives findings on members, disks, clocks, keys and releases from one node's view of the cluster. Has no side
+/// effects.
 struct ClusterFindings {
-    /// Longer than an election or the restart of a node takes.
+    /// Longer than an election or a node restart takes.
     static let grace = Swift.Duration.seconds(10)
-    /// A node renews its certificate ten days before the end, or else extends it five days before.
+    /// A node renews its certificate ten days before expiry or, failing that, extends it five days before.
     private static let certificateDaysMin = 3
 
     private let status: ClusterStatus
-    private let dueIndex: UInt64
+    private let expectedIndex: UInt64
 
-    /// - Parameter dueIndex: A node that has not applied this entry lags.
-    init(_ status: ClusterStatus, dueIndex: UInt64 = 0) { (self.status, self.dueIndex) = (status, dueIndex) }
+    /// - Parameter expectedIndex: A node that has not applied this log entry counts as lagging.
+    init(_ status: ClusterStatus, expectedIndex: UInt64 = 0) { (self.status, self.expectedIndex) = (status, expectedIndex) }
 
-    var all: [Finding] { service + status.nodes.flatMap(findings) + [clocks, keys, authority].compactMap { $0 } }
+    var all: [Finding] { immediateFindings + status.nodes.flatMap(findings) + [clockFinding, keyRotationFinding, authorityRotationFinding].compactMap { $0 } }
 
-    /// What means that the cluster's condition is not known. `conclave status` shows these without waiting for their grace period.
-    var service: [Finding] {
-        ([majority, upgrade] + status.nodes.map(absence) + status.nodes.map(conflict)).compactMap { $0 } + Self.stateFindings(status.nodes)
+    /// The findings which mean that the cluster's condition is not fully known. `conclave status` shows them without
+    /// waiting for their grace period.
+    var immediateFindings: [Finding] {
+        ([quorumFinding, upgradeFinding] + status.nodes.map(unreachableFinding) + status.nodes.map(logConflictFinding)).compactMap { $0 } + Self.stateFindings(status.nodes)
     }
 
-    private var majority: Finding? {
+    private var quorumFinding: Finding? {
         let voters = status.nodes.filter(\.voter)
-        // A leader steps down without a majority. So whoever follows one serves, also if this node cannot reach every voter.
+        // A leader steps down without a quorum, so a node that follows a leader can serve even if it cannot reach every
+        // voter.
         let followers = status.nodes.filter { $0.leader != nil }
         if status.health == .noQuorum, !followers.contains(where: { $0.id == status.node }) {
             let reached = voters.count { $0.isAnswering && $0.isInConsensus }
@@ -48,7 +51,7 @@ struct ClusterFindings {
                 : voters.allSatisfy(\.isInConsensus) ? "conclave cluster add --data-dir DIRECTORY" : "Fix the other findings on nodes.")
     }
 
-    private func absence(_ row: ClusterStatus.Row) -> Finding? {
+    private func unreachableFinding(_ row: ClusterStatus.Row) -> Finding? {
         guard !row.isAnswering, row.state == "active" else { return nil }
         if row.sealed == true {
             return Finding(
@@ -61,7 +64,7 @@ struct ClusterFindings {
             grace: Self.grace)
     }
 
-    private func conflict(_ row: ClusterStatus.Row) -> Finding? {
+    private func logConflictFinding(_ row: ClusterStatus.Row) -> Finding? {
         guard let index = row.conflictIndex else { return nil }
         let next =
             status.health == .noQuorum
@@ -87,7 +90,7 @@ struct ClusterFindings {
                 advice: "Start the nodes that do not answer, or remove those that are lost.", grace: .seconds(15))
             return found
         }
-        if let applied = row.applied, applied < dueIndex, row.isInConsensus {
+        if let applied = row.applied, applied < expectedIndex, row.isInConsensus {
             add(
                 "node-lagging", .warning, "Node \(row.id) is more than \(CommitHistory.lagMax.components.seconds) seconds behind the leader.",
                 advice: "Check its disk and its network. A node that has just joined or returned catches up by itself.", grace: .seconds(4))
@@ -111,31 +114,31 @@ struct ClusterFindings {
         return found
     }
 
-    private var clocks: Finding? {
+    private var clockFinding: Finding? {
         guard status.nodes.contains(where: { $0.clockVerdict == .disputed }) else { return nil }
         return Finding(
             "clocks-disputed", .critical, text: "No majority of the nodes agrees on the time, so writes are refused.",
             advice: "Set the clocks of all nodes, for example with: chronyc makestep", grace: .seconds(4))
     }
 
-    private var keys: Finding? {
+    private var keyRotationFinding: Finding? {
         guard let keys = status.keys else { return nil }
         if let obstacle = keys.obstacle {
             return Finding(
                 "key-rotation-stuck", .warning, text: "The key rotation has stopped, and the old keys stay: \(obstacle) cannot be decrypted.",
                 advice: "Delete what is damaged, or replace the node that reports it. Then run: conclave operator rotate-keys --data-dir DIRECTORY")
         }
-        guard let absent = absent(among: keys.waitingFor) else { return nil }
+        guard let absent = describeUnreachable(among: keys.waitingFor) else { return nil }
         return Finding(
             "key-rotation-stuck", .warning, text: "The key rotation waits for \(absent), and the old keys stay until it ends.",
             advice: "Start or remove \(absent).", grace: Self.grace)
     }
 
-    private var authority: Finding? {
+    private var authorityRotationFinding: Finding? {
         guard let rotation = status.authorityRotation else { return nil }
-        if absent(among: rotation.waitingForNodes) != nil || !rotation.waitingForRegions.isEmpty {
+        if describeUnreachable(among: rotation.waitingForNodes) != nil || !rotation.waitingForRegions.isEmpty {
             let regions = rotation.waitingForRegions.map { "region \($0)" }
-            let awaited = ([absent(among: rotation.waitingForNodes)].compactMap { $0 } + regions).joined(separator: ", ")
+            let awaited = ([describeUnreachable(among: rotation.waitingForNodes)].compactMap { $0 } + regions).joined(separator: ", ")
             return Finding(
                 "authority-rotation-stuck", .warning, text: "The rotation of the authority waits for \(awaited).",
                 advice: "Start or remove a node that is down. A region must be reachable, not paused, and on release 0.9.0 or later.",
@@ -148,29 +151,29 @@ struct ClusterFindings {
             advice: "conclave operator rotate-authority --finish --data-dir DIRECTORY")
     }
 
-    private var upgrade: Finding? {
+    private var upgradeFinding: Finding? {
         let activate = "conclave cluster upgrade --activate --data-dir DIRECTORY"
         let releases = Dictionary(grouping: status.nodes, by: \.version).sorted { FeatureLevel.isVersion($0.key, before: $1.key) }
-        let mix = releases.map { "\($0.key) on \(Self.names($0.value.map(\.id)))" }.joined(separator: "; ")
+        let releaseList = releases.map { "\($0.key) on \(Self.describeNodes($0.value.map(\.id)))" }.joined(separator: "; ")
         let isHeld = status.upgradeHeld == true
         guard UpgradeReport(status).isComplete else {
             let effect = "Until the upgrade is finished, its new features are off, and each node shows only the findings that it sees itself."
             return Finding(
-                isHeld ? "upgrade-held" : "upgrade-unfinished", .warning, text: "\(isHeld ? "The upgrade is held. " : "")Releases: \(mix). \(effect)",
+                isHeld ? "upgrade-held" : "upgrade-unfinished", .warning, text: "\(isHeld ? "The upgrade is held. " : "")Releases: \(releaseList). \(effect)",
                 advice: isHeld ? activate : "Start every node with the new release.", grace: Self.grace)
         }
         if isHeld { return Finding("upgrade-held", .advice, text: "The next upgrade is held, and will wait for you.", advice: activate) }
         guard releases.count > 1 else { return nil }
-        return Finding("upgrade-unfinished", .advice, text: "Releases: \(mix).", advice: "Start every node with the new release.")
+        return Finding("upgrade-unfinished", .advice, text: "Releases: \(releaseList).", advice: "Start every node with the new release.")
     }
 
-    /// Those of the nodes that do not answer, in words; nil if all do.
-    private func absent(among ids: [UInt64]) -> String? {
+    /// Describes which of the given nodes are unreachable, such as "nodes 2, 3"; nil if all respond.
+    private func describeUnreachable(among ids: [UInt64]) -> String? {
         let absent = ids.filter { id in !status.nodes.contains { $0.id == id && $0.isAnswering } }
-        return absent.isEmpty ? nil : Self.names(absent)
+        return absent.isEmpty ? nil : Self.describeNodes(absent)
     }
 
-    static func names(_ ids: [UInt64]) -> String { (ids.count == 1 ? "node " : "nodes ") + ids.map { "\($0)" }.joined(separator: ", ") }
+    static func describeNodes(_ ids: [UInt64]) -> String { (ids.count == 1 ? "node " : "nodes ") + ids.map { "\($0)" }.joined(separator: ", ") }
 }
 
 extension ClusterStatus.Row {

@@ -3,75 +3,77 @@ internal import FoundationEssentials
 internal import State
 
 extension Finding {
-    /// What makes two reports one finding.
+    /// Reports with equal identities are the same finding.
     struct Identity: Hashable {
         let code: String
         let subject: String
         let owner: Owner
-        /// Each severity has its own count of the rest.
-        let restSeverity: Severity?
+        /// Set only for an overflow finding, since each severity has its own.
+        let overflowSeverity: Severity?
     }
 
-    /// How many findings of one code are listed for all accounts together, so that a node's list stays short. Each account keeps its count.
-    static let listedInAllMax = 200
+    /// Maximum findings of one code listed across all accounts, so that a node's list stays short. Each account still
+    /// gets its count.
+    static let listedTotalMax = 200
 
-    var identity: Identity { Identity(code: code, subject: subject, owner: owner, restSeverity: isRest ? severity : nil) }
+    var identity: Identity { Identity(code: code, subject: subject, owner: owner, overflowSeverity: isRest ? severity : nil) }
 }
 
-/// The findings that one finding may count.
-private struct Kind: Hashable {
+/// Groups the findings that one overflow finding may count.
+private struct OverflowGroup: Hashable {
     let code: String
     let severity: Finding.Severity
     let account: AccountID?
 }
 
 extension [Finding] {
-    /// Each finding once, worst first. Of several reports the worst one counts, with the earliest beginning.
+    /// The findings without duplicates, most severe first. Of duplicates, the most severe is kept, with the earliest
+    /// start time.
     var merged: [Finding] {
         var findings: [Finding] = []
-        var places: [Finding.Identity: Int] = [:]
+        var indexes: [Finding.Identity: Int] = [:]
         for report in self {
-            guard let place = places[report.identity] else {
-                places[report.identity] = findings.count
+            guard let index = indexes[report.identity] else {
+                indexes[report.identity] = findings.count
                 findings.append(report)
                 continue
             }
-            let since = [findings[place].since, report.since].compactMap { $0 }.min()
-            if report.severity < findings[place].severity { findings[place] = report }
-            findings[place].since = since
+            let since = [findings[index].since, report.since].compactMap { $0 }.min()
+            if report.severity < findings[index].severity { findings[index] = report }
+            findings[index].since = since
         }
         // The sort is stable, so the findings of one code keep the order of their capability.
         return findings.sorted { ($0.severity, $0.code, $0.isRest ? 1 : 0) < ($1.severity, $1.code, $1.isRest ? 1 : 0) }
     }
 
-    /// The first findings of each code and account, and one that counts the others.
-    var bounded: [Finding] {
+    /// The first findings of each code and account, plus an overflow finding that counts the omitted ones.
+    var truncated: [Finding] {
         var listed: [Finding] = []
-        var (perKind, perCode): ([Kind: Int], [String: Int]) = ([:], [:])
-        var restPlaces: [Kind: Int] = [:]
+        var (perGroup, perCode): ([OverflowGroup: Int], [String: Int]) = ([:], [:])
+        var overflowIndexes: [OverflowGroup: Int] = [:]
         for finding in self {
-            let kind = Kind(code: finding.code, severity: finding.severity, account: finding.owner.account)
-            let hasRoom = perCode[kind.code, default: 0] < Finding.listedInAllMax
-            if hasRoom, !finding.isRest, perKind[kind, default: 0] < Finding.listedMax {
-                perKind[kind, default: 0] += 1
-                perCode[kind.code, default: 0] += 1
+            let group = OverflowGroup(code: finding.code, severity: finding.severity, account: finding.owner.account)
+            let hasRoom = perCode[group.code, default: 0] < Finding.listedTotalMax
+            if hasRoom, !finding.isRest, perGroup[group, default: 0] < Finding.listedMax {
+                perGroup[group, default: 0] += 1
+                perCode[group.code, default: 0] += 1
                 listed.append(finding)
                 continue
             }
-            if let place = restPlaces[kind] {
-                listed[place] = listed[place].andMore(listed[place].count + finding.count)
+            if let index = overflowIndexes[group] {
+                listed[index] = listed[index].overflow(listed[index].count + finding.count)
             } else {
-                restPlaces[kind] = listed.count
-                listed.append(finding.andMore(finding.count))
+                overflowIndexes[group] = listed.count
+                listed.append(finding.overflow(finding.count))
             }
         }
         return listed
     }
 }
 
-/// The same JSON goes from node to node, to commands and to the API.
+/// Nodes, commands and the API all use this JSON form.
 extension Finding: Codable {
-    private struct Members: Codable {
+    private struct JSONForm: Codable {
         let code: String
         let severity: Severity
         let subject: String
@@ -82,22 +84,22 @@ extension Finding: Codable {
         let account: String?
         let secret: String?
         let resource: String?
-        /// Only in the finding that counts the rest.
+        /// Present only in an overflow finding.
         let count: Int?
     }
 
     package func encode(to encoder: any Encoder) throws {
         let secret: String? = if case .secret(_, let arn) = owner { arn } else { nil }
         let resource: String? = if case .resource(_, let arn) = owner { arn } else { nil }
-        func written(_ time: Timestamp) -> String { UTCTime(millisecondsSince1970: time.millisecondsSince1970).text }
-        try Members(
-            code: code, severity: severity, subject: subject, since: since.map(written), expires: expires.map(written),
+        func formatted(_ time: Timestamp) -> String { UTCTime(millisecondsSince1970: time.millisecondsSince1970).text }
+        try JSONForm(
+            code: code, severity: severity, subject: subject, since: since.map(formatted), expires: expires.map(formatted),
             text: text, advice: advice, account: owner.account?.description, secret: secret, resource: resource, count: isRest ? count : nil
         ).encode(to: encoder)
     }
 
     package init(from decoder: any Decoder) throws {
-        let members = try Members(from: decoder)
+        let members = try JSONForm(from: decoder)
         let account = members.account.flatMap { AccountID($0) }
         let owner = account.map { account in
             members.secret.map { Owner.secret(account, arn: $0) } ?? members.resource.map { .resource(account, arn: $0) } ?? .account(account)
@@ -106,7 +108,8 @@ extension Finding: Codable {
             let date = try Date.ISO8601FormatStyle(includingFractionalSeconds: true).parse(text)
             return Timestamp(millisecondsSince1970: Int64((date.timeIntervalSince1970 * 1_000).rounded()))
         }
-        // A client chooses that time, and no choice may make a node's findings unreadable.
+        // A client chooses the expiry time, so a value that cannot be parsed must not make a node's findings
+        // unreadable.
         let expires = members.expires.flatMap { try? time($0) }
         self.init(
             members.code, members.severity, subject: members.subject, owner: owner ?? .cluster, text: members.text, advice: members.advice,

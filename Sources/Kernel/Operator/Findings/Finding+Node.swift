@@ -1,7 +1,7 @@
 internal import Encodings
 package import State
 
-/// What a node finds about its own process.
+/// Findings about the node's own process.
 extension Finding {
     static func diskHangs(on node: UInt64) -> Finding {
         Finding(
@@ -30,8 +30,8 @@ extension Finding {
             advice: "Read the log of node \(node), and check its disk. If the cause is not there, restart the node.", grace: grace)
     }
 
-    /// A sealed node knows neither its id nor the other nodes.
-    package static func sealedHere(since: Timestamp) -> Finding {
+    /// Uses the subject "this node", since a sealed node knows neither its ID nor the other nodes.
+    package static func localNodeSealed(since: Timestamp) -> Finding {
         Finding(
             "node-sealed", .warning, subject: "this node", text: "This node waits for its keys. It serves nobody, and cannot ask the other nodes.",
             advice: "conclave operator open --data-dir DIRECTORY", since: since, grace: ClusterFindings.grace)
@@ -39,13 +39,14 @@ extension Finding {
 }
 
 extension ServedCertificate {
-    /// The cluster renews its own certificates 30 days before their end, and so do most clients of ACME. In seconds.
-    private static let warningMax: Int64 = 14 * 86_400
+    /// The longest warning period, in seconds. The cluster renews its own certificates 30 days before expiry, as do
+    /// most ACME clients.
+    private static let warningSecondsMax: Int64 = 14 * 86_400
 
-    /// A warning in the last 14 days, or in the last quarter of a shorter life.
+    /// Warns during the last 14 days of validity, or during the last quarter if that is shorter.
     func findings(of node: UInt64, at now: Timestamp) -> [Finding] {
         guard let (notBefore, notAfter) = validity else { return [] }
-        let (seconds, warnedFrom) = (now.millisecondsSince1970 / 1_000, notAfter - min(Self.warningMax, (notAfter - notBefore) / 4))
+        let (seconds, warnedFrom) = (now.millisecondsSince1970 / 1_000, notAfter - min(Self.warningSecondsMax, (notAfter - notBefore) / 4))
         guard seconds >= warnedFrom else { return [] }
         let (hasEnded, end) = (seconds > notAfter, UTCTime(millisecondsSince1970: notAfter * 1_000).text)
         return [

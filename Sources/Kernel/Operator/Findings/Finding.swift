@@ -4,7 +4,7 @@ package import State
 ///
 /// The code and the subject identify a finding: several nodes that report the same pair report one finding.
 package struct Finding: Hashable, Sendable {
-    /// Worst first.
+    /// Ordered from most to least severe.
     package enum Severity: String, CaseIterable, Comparable, Codable, Sendable {
         /// Clients are refused, or data may be lost.
         case critical
@@ -20,7 +20,7 @@ package struct Finding: Hashable, Sendable {
         case cluster
         case account(AccountID)
         case secret(AccountID, arn: String)
-        /// Anything else that a component of ``DescribedResources`` knows.
+        /// Any other resource that a ``DescribedResources`` component recognizes.
         case resource(AccountID, arn: String)
 
         package var account: AccountID? {
@@ -38,29 +38,31 @@ package struct Finding: Hashable, Sendable {
         }
     }
 
-    /// Stable, as scripts and alerts name it: lower case with hyphens, such as `disk-low`.
+    /// A stable identifier that scripts and alerts rely on: lower case with hyphens, such as `disk-low`.
     package let code: String
     package let severity: Severity
-    /// Such as `cluster`, `node 2`, `region eu-west-1` or an ARN. It must not change while the finding lasts.
+    /// The affected object, such as `cluster`, `node 2`, `region eu-west-1` or an ARN. It must not change while the
+    /// finding lasts.
     package let subject: String
     package let owner: Owner
-    /// What is wrong and what follows from it, in whole sentences.
+    /// Describes the problem and its consequences, in whole sentences.
     package let text: String
     /// The command that fixes it, or a sentence if no command does. `conclave status` replaces `DIRECTORY` in `--data-dir DIRECTORY` with the
     /// directory that it was given. A command that must run on one particular node says `--data-dir ITS_DIRECTORY`. ``AWSCommand`` writes
     /// the commands of the AWS CLI.
     package internal(set) var advice: String
-    /// Nil if the capability does not know. The node then fills in when it first saw the finding.
+    /// When the finding began. If the capability leaves it nil, the node fills in the time when it first saw the
+    /// finding.
     package var since: Timestamp?
-    /// When the subject expires or has expired, in a finding that is about that.
+    /// When the subject expires or expired; set only in findings about expiry.
     package var expires: Timestamp?
-    /// How many subjects this stands for; more than 1 only in the finding that counts the rest of a long list.
+    /// The number of subjects that this finding stands for; more than 1 only in an overflow finding.
     package var count = 1
-    /// Whether ``andMore(_:)`` made it.
+    /// Whether this is an overflow finding, which only counts the rest of a long list; see ``overflow(_:)``.
     var isRest = false
     /// How long the finding must last before it is shown. At most 15 seconds, so that every fault shows within 30.
     let grace: Swift.Duration
-    /// The log then says how many findings of this code there are, and nothing else about them.
+    /// If true, the log reports only how many findings of this code exist, and no details.
     let isConfidential: Bool
 
     package init(
@@ -71,11 +73,13 @@ package struct Finding: Hashable, Sendable {
         (self.since, self.expires, self.grace, self.isConfidential) = (since, expires, grace, isConfidential)
     }
 
-    /// How many findings of one code and account are listed. The node replaces the others with one that counts them.
+    /// Maximum findings listed per code and account. The node replaces the others with an overflow finding that counts
+    /// them.
     package static let listedMax = 20
 
-    /// One finding for `count` more of this code, severity and account. For a capability that can count them without reading them.
-    package func andMore(_ count: Int) -> Finding {
+    /// Returns an overflow finding that stands for `count` unlisted findings of this code, severity and account. A
+    /// capability can use it if it can count them without reading them.
+    package func overflow(_ count: Int) -> Finding {
         let account = owner.account
         var rest = Finding(
             code, severity, subject: account.map { "others in account \($0)" } ?? "others", owner: account.map(Owner.account) ?? .cluster,

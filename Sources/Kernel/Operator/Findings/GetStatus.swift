@@ -5,40 +5,42 @@ internal import Processes
 internal import State
 internal import Telemetry
 
-/// The findings of the cluster, as far as the caller may see them.
-struct GetStatus: Look {
+/// Returns those of the cluster's findings that the caller may see.
+struct GetStatus: AdminQuery {
     static let name = "GetStatus"
     static let cost = CostClass.status
-    static let needsMajority = false
-    /// Every account sees these: they say why its calls are refused, and DescribeCluster shows it the same facts.
-    private static let outages: Set = ["no-majority", "no-leader", "disk-low", "clocks-disputed"]
-    /// For callers who may list the nodes, and so see which are down.
-    private static let nodeFaults: Set = ["node-unreachable", "node-sealed"]
+    static let requiresQuorum = false
+    /// Codes that every account sees: they explain why its calls are refused, and DescribeCluster reveals the same
+    /// facts.
+    private static let outageCodes: Set = ["no-majority", "no-leader", "disk-low", "clocks-disputed"]
+    /// Codes for callers who may list the nodes, and so can already see which are down.
+    private static let nodeFaultCodes: Set = ["node-unreachable", "node-sealed"]
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> StatusReport {
         let report = try await node.statusReport()
         let seesNodes = viewer.isAllowed(anyOf: ["conclave:GetClusterStatus", "conclave:DescribeCluster"])
         let candidates = report.findings.filter { finding in
             guard let account = finding.owner.account else {
-                return viewer.seesCluster || Self.outages.contains(finding.code) || seesNodes && Self.nodeFaults.contains(finding.code)
+                return viewer.seesCluster || Self.outageCodes.contains(finding.code) || seesNodes && Self.nodeFaultCodes.contains(finding.code)
             }
             return viewer.sees(account)
         }
         var visible = await Self.describable(candidates, by: viewer)
         var hasHidden = visible.count < candidates.count
-        // A count of the rest may include resources that the viewer may not see, and leave out those that it may.
+        // An overflow finding may count resources that the viewer may not see, and hide ones that the viewer may. If
+        // so, the account's findings are listed again in full and filtered.
         for source in try node.services().state.components(of: (any ResourceFindingSource).self) {
             guard let call = viewer.call else { break }
             let account = call.account
-            func isOfSource(_ finding: Finding) -> Bool { finding.owner.account == account && source.codes.contains(finding.code) }
-            let listed = candidates.filter(isOfSource)
+            func isFromSource(_ finding: Finding) -> Bool { finding.owner.account == account && source.codes.contains(finding.code) }
+            let listed = candidates.filter(isFromSource)
             guard listed.contains(where: \.isRest) else { continue }
-            if visible.count(where: isOfSource) == listed.count, viewer.mayDescribeAll(like: listed.compactMap(\.owner.arn)) { continue }
+            if visible.count(where: isFromSource) == listed.count, viewer.mayDescribeAll(like: listed.compactMap(\.owner.arn)) { continue }
             let (own, allCount) = try await call.withTurn(of: .scan) {
-                let all = try await blocking { try source.findings(of: account) }.filter { isOfSource($0) && !$0.isRest }
+                let all = try await runBlocking { try source.findings(of: account) }.filter { isFromSource($0) && !$0.isRest }
                 return (await Self.describable(all, by: viewer), all.count)
             }
-            visible = visible.filter { !isOfSource($0) } + own.merged.bounded
+            visible = visible.filter { !isFromSource($0) } + own.merged.truncated
             hasHidden = hasHidden || own.count < allCount
         }
         var answer = StatusReport(cluster: viewer.seesCluster ? report.cluster : nil, findings: visible)
@@ -55,10 +57,10 @@ struct GetStatus: Look {
         return findings.filter { $0.owner.arn.map(allowed.contains) ?? true }
     }
 
-    func ask(_ node: AdminClient) throws -> StatusReport {
+    func send(_ node: AdminClient) throws -> StatusReport {
         var report: StatusReport
         do {
-            report = try JSONText.value(StatusReport.self, from: try node.ask(ClusterRequest.findings))
+            report = try JSONText.value(StatusReport.self, from: try node.sendRequest(ClusterRequest.findings))
         } catch let refusal as CommandFailure where refusal.description == AdminHandler.Answer.unknownRequest.error {
             report = StatusReport(ofOlderNode: try node.status().status, at: WallClock.now)
         }

@@ -7,21 +7,21 @@ internal import State
 internal import struct Raft.NodeID
 
 extension NodeContext {
-    /// How long a report waits for what is about to pass, such as an election or a first round of checks.
-    private static let settling = Swift.Duration.seconds(2)
-    /// A little longer than a node waits for another.
-    private static let eventLoopPatience = Swift.Duration.seconds(4)
+    /// How long a report waits for a transient condition to clear, such as an election or the first round of checks.
+    private static let settleTimeout = Swift.Duration.seconds(2)
+    /// Slightly longer than the timeout of a request to another node.
+    private static let eventLoopTimeout = Swift.Duration.seconds(4)
 
-    /// The findings of all nodes that answer, merged. Needs no majority, and takes about six seconds at most.
+    /// Merges the findings of all reachable nodes. Needs no quorum, and takes about six seconds at most.
     package func statusReport() async throws -> StatusReport {
-        let deadline = ContinuousClock.now + Self.settling
+        let deadline = ContinuousClock.now + Self.settleTimeout
         while true {
-            let (summary, shown, unshown) = try await gatherFindings()
+            let (summary, shown, immediate) = try await gatherFindings()
             let known = Set(shown.map(\.identity))
-            if .now >= deadline || unshown.allSatisfy({ $0.grace == .zero || known.contains($0.identity) }) {
-                let dated = unshown.map { finding in
+            if .now >= deadline || immediate.allSatisfy({ $0.grace == .zero || known.contains($0.identity) }) {
+                let dated = immediate.map { finding in
                     var finding = finding
-                    finding.since = findings.beginning(of: finding) ?? member.node.clock.now
+                    finding.since = findings.firstSeenTime(of: finding) ?? member.node.clock.now
                     return finding
                 }
                 return StatusReport(cluster: summary, findings: shown + dated.filter { !known.contains($0.identity) })
@@ -30,19 +30,21 @@ extension NodeContext {
         }
     }
 
-    /// Answers `conclave status` while the disk hangs. No task could: all their threads may hang in the state.
-    package func rescue(_ line: Data) -> AdminHandler.Answer? {
+    /// Answers `conclave status` synchronously while the disk hangs. A task could not, since all threads that run tasks
+    /// may be blocked on the state.
+    package func answerWhileDiskHangs(_ line: Data) -> AdminHandler.Answer? {
         guard member.isDiskHanging, case .findings? = ClusterRequest(line: line) else { return nil }
         var hanging = Finding.diskHangs(on: member.node.id.raw)
         hanging.since = member.node.clock.now
         return AdminHandler.Answer(json: StatusReport(findings: findings.shown + [hanging]))
     }
 
-    /// - Returns: What the nodes show, and why that may not be all, which no grace period may hide.
+    /// - Returns: In `shown`, the findings that the nodes report. In `unshown`, the reasons why that list may be
+    ///   incomplete, which no grace period may hide.
     private func gatherFindings() async throws -> (summary: StatusReport.Summary?, shown: [Finding], unshown: [Finding]) {
         let own = member.node.id.raw
         guard findings.isComplete else { return (nil, findings.shown, [.nodeStarting(own)]) }
-        guard let (seen, answers) = await Self.within(Self.eventLoopPatience, { try await self.askNodes() }) else {
+        guard let (seen, answers) = await Self.withTimeout(Self.eventLoopTimeout, { try await self.queryNodes() }) else {
             return (nil, findings.shown, [.checkFailed("Nodes", on: own, reason: "its links to the other nodes do not respond")])
         }
         var view = seen
@@ -59,18 +61,20 @@ extension NodeContext {
             }
         }
         let status = try status(by: view)
-        return (StatusReport.Summary(status), shown, unshown + ClusterFindings(status).service)
+        return (StatusReport.Summary(status), shown, unshown + ClusterFindings(status).immediateFindings)
     }
 
-    /// - Returns: The answers by node; nil until all nodes know the question.
-    private func askNodes() async throws -> (ClusterView, [UInt64: ByteBuffer]?) {
-        guard member.node.board.featureLevel >= .v0_9 else { return (try await member.look(), nil) }
-        async let answers = member.askFindings()
-        return (try await member.look(), try await answers)
+    /// - Returns: The cluster view, and the encoded findings by node ID. The findings are nil until all nodes support
+    ///   the request.
+    private func queryNodes() async throws -> (ClusterView, [UInt64: ByteBuffer]?) {
+        guard member.node.board.featureLevel >= .v0_9 else { return (try await member.refreshView(), nil) }
+        async let answers = member.queryFindings()
+        return (try await member.refreshView(), try await answers)
     }
 
-    /// Gives up on work that cannot be cancelled: an event loop that hangs on its disk fires no timeout either.
-    private static func within<Value: Sendable>(_ limit: Swift.Duration, _ work: @escaping @Sendable () async throws -> Value) async -> Value? {
+    /// Returns nil if the work fails or exceeds the limit. The work is abandoned, not cancelled: an event loop that is
+    /// blocked on its disk cannot fire its own timeouts.
+    private static func withTimeout<Value: Sendable>(_ limit: Swift.Duration, _ work: @escaping @Sendable () async throws -> Value) async -> Value? {
         let (results, continuation) = AsyncStream.makeStream(of: Value?.self)
         Task { continuation.yield(try? await work()) }
         let timer = Task {

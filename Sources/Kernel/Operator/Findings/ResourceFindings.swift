@@ -1,15 +1,16 @@
 internal import API
 package import State
 
-/// Lists all findings of some codes on the resources of one account. A node keeps only the first of each code, and a caller who may see
-/// only some resources needs the others too.
+/// Lists all findings of certain codes for one account's resources. A node keeps only the first few of each code, which
+/// is not enough for a caller who may see only some resources.
 protocol ResourceFindingSource: Component {
     var codes: Set<String> { get }
-    /// It blocks. The answer may have more than was asked for.
+    /// Blocks the calling thread. The result may include findings of other codes or accounts.
     func findings(of account: AccountID) throws -> [Finding]
 }
 
-/// `Owner` is the capability, since a node has at most one component of each class.
+/// A ``ResourceFindingSource`` backed by a closure. `Owner` is the capability; it makes the class unique, since a node
+/// has at most one component of each class.
 package final class ResourceFindings<Owner>: ResourceFindingSource {
     let codes: Set<String>
     private let list: @Sendable (FindingScope) throws -> [Finding]
@@ -21,18 +22,18 @@ package final class ResourceFindings<Owner>: ResourceFindingSource {
     package func everySecond() {}
 }
 
-/// Which findings on resources a capability lists.
+/// Selects which resource findings a capability lists.
 package struct FindingScope: Sendable {
-    /// The first few of every account.
+    /// The first few findings of every account.
     package static let summary = FindingScope(account: nil)
     private static let completeCountMax = 50_000
 
     let account: AccountID?
 
-    /// Of one code and account.
+    /// Maximum findings listed per code and account.
     package var listedMax: Int { account == nil ? Finding.listedMax : Self.completeCountMax }
-    /// Of one code in all accounts together.
-    package var listedInAllMax: Int { account == nil ? Finding.listedInAllMax : Self.completeCountMax }
+    /// Maximum findings listed per code across all accounts.
+    package var listedTotalMax: Int { account == nil ? Finding.listedTotalMax : Self.completeCountMax }
 
     package func includes(_ other: AccountID) -> Bool { account ?? other == other }
 }

@@ -16,32 +16,32 @@ package struct StatusCommand: AsyncParsableCommand {
               conclave status --data-dir /var/lib/conclave
             """)
 
-    @OptionGroup var options: LookOptions
+    @OptionGroup var options: AdminQueryOptions
 
     package init() {}
 
     package func run() async throws {
-        let lookout: Lookout
+        let transport: QueryTransport
         do {
-            lookout = try options.connect()
-        } catch let mistake as CommandFailure {
-            // Its usual exit status, 1, would say that the cluster has a fault.
-            throw ValidationError(mistake.description)
+            transport = try options.connect()
+        } catch let usageError as CommandFailure {
+            // A `CommandFailure` would exit with status 1, which this command uses to report a fault in the cluster.
+            throw ValidationError(usageError.description)
         }
-        let report = try await ask(lookout)
+        let report = try await fetchReport(transport)
         if options.format == .json { FileHandles.print(JSONText.line(report)) } else { FileHandles.print(coloured: report.text) }
         if report.needsAttention { throw ExitCode(1) }
     }
 
-    private func ask(_ lookout: Lookout) async throws -> StatusReport {
+    private func fetchReport(_ transport: QueryTransport) async throws -> StatusReport {
         do {
-            var report = try await lookout.ask(GetStatus())
-            if report.findings.contains(where: { AWSCommand.lacksEndpoint($0.advice) }), let endpoint = lookout.endpoint() {
+            var report = try await transport.send(GetStatus())
+            if report.findings.contains(where: { AWSCommand.hasEndpointPlaceholder($0.advice) }), let endpoint = transport.endpoint() {
                 report.fillIn(endpoint: endpoint)
             }
             return report
         } catch {
-            FileHandles.say("Error: \(error)")
+            FileHandles.printToStandardError("Error: \(error)")
             throw ExitCode(3)
         }
     }

@@ -4,16 +4,16 @@ internal import State
 
 /// The answer to `conclave status`.
 package struct StatusReport: Codable, Sendable {
-    /// The line on the cluster.
+    /// The data for the report's first line, which summarizes the cluster.
     package struct Summary: Codable, Sendable {
         let id: String
         let region: String
-        /// The node that answers.
+        /// The node that produced the report.
         let node: UInt64
         let leader: UInt64?
         let nodes: Int
         let nodesAnswering: Int
-        /// Nil from a node of a release before 0.10.0.
+        /// Nil if the node runs a release before 0.10.0.
         let verification: ClusterVerification?
 
         init(_ status: ClusterStatus) {
@@ -27,14 +27,14 @@ package struct StatusReport: Codable, Sendable {
 
     /// Nil if the node does not know the cluster, or the caller may not see it.
     package var cluster: Summary?
-    /// Worst first.
+    /// Ordered from most to least severe.
     package var findings: [Finding]
-    /// What the caller is not shown.
+    /// Tells the caller that some data is hidden.
     package var notice: String?
 
     package init(cluster: Summary? = nil, findings: [Finding]) { (self.cluster, self.findings) = (cluster, findings.merged) }
 
-    /// From a node of an older release, which has no findings of its own.
+    /// Builds a report from the status of a node whose older release does not produce findings.
     init(ofOlderNode status: ClusterStatus, at now: Timestamp) {
         let unknown = Finding(
             "upgrade-unfinished", .warning, text: "Node \(status.node) runs an older release, which checks only nodes, disks, clocks and keys.",
@@ -45,13 +45,13 @@ package struct StatusReport: Codable, Sendable {
 
     var needsAttention: Bool { findings.contains { $0.severity != .advice } }
 
-    /// Lets the commands in the advice be pasted.
+    /// Replaces the `DIRECTORY` placeholder, so that the commands in the advice can be pasted.
     mutating func fillIn(dataDirectory path: String) {
-        for index in findings.indices { findings[index].advice.replace("--data-dir DIRECTORY", with: "--data-dir \(path.forShell)") }
+        for index in findings.indices { findings[index].advice.replace("--data-dir DIRECTORY", with: "--data-dir \(path.shellQuoted)") }
     }
 
     mutating func fillIn(endpoint: String) {
-        for index in findings.indices { findings[index].advice = AWSCommand.filled(findings[index].advice, endpoint: endpoint) }
+        for index in findings.indices { findings[index].advice = AWSCommand.fillingPlaceholder(findings[index].advice, endpoint: endpoint) }
     }
 
     var text: ColouredText {
@@ -61,8 +61,8 @@ package struct StatusReport: Codable, Sendable {
             let nodes = cluster.nodes == 1 ? "node answers" : "nodes answer"
             text += "Cluster \(cluster.id), region \(cluster.region): \(cluster.nodesAnswering) of \(cluster.nodes) \(nodes), \(leader). "
         }
-        text += needsAttention ? "\(verdict).\n" : "\(notice == nil ? "Nothing is wrong" : "Nothing that you may see is wrong", .good).\n"
-        if let verification = cluster?.verification { text += "\(verification.sentence)\n" }
+        text += needsAttention ? "\(attentionCountText).\n" : "\(notice == nil ? "Nothing is wrong" : "Nothing that you may see is wrong", .good).\n"
+        if let verification = cluster?.verification { text += "\(verification.summaryLine)\n" }
         for finding in findings {
             let since = finding.since.map { ", since " + UTCTime(millisecondsSince1970: $0.millisecondsSince1970).text.prefix(19) + "Z" } ?? ""
             text += "\n\(finding.severity.rawValue, finding.severity.colour) \(finding.code.asOneLine): \(finding.subject.asOneLine)\(since)\n"
@@ -72,15 +72,15 @@ package struct StatusReport: Codable, Sendable {
         return text
     }
 
-    /// For the end of `conclave cluster status`.
-    var mention: ColouredText {
+    /// A one-line summary for the end of `conclave cluster status`.
+    var summaryLine: ColouredText {
         guard needsAttention else { return "" }
         var codes: [String] = []
         for finding in findings where finding.severity != .advice && !codes.contains(finding.code) { codes.append(finding.code) }
-        return "\(verdict) (\(codes.joined(separator: ", "))). Run 'conclave status' for details.\n"
+        return "\(attentionCountText) (\(codes.joined(separator: ", "))). Run 'conclave status' for details.\n"
     }
 
-    private var verdict: ColouredText {
+    private var attentionCountText: ColouredText {
         let count = findings.filter { $0.severity != .advice }.map(\.count).reduce(0, +)
         return ColouredText(count == 1 ? "1 finding needs attention" : "\(count) findings need attention", findings.first?.severity.colour)
     }
@@ -90,7 +90,7 @@ extension Finding.Severity {
     fileprivate var colour: ColouredText.Colour? {
         switch self {
         case .critical: .bad
-        case .warning: .doubtful
+        case .warning: .warning
         case .advice: nil
         }
     }

@@ -4,7 +4,7 @@ package import Crypto
 package import Encodings
 package import State
 
-/// How the first node of a cluster will be found: the same for a new cluster and for one that is restored.
+/// The addresses and certificate names of a cluster's first node. Used for both new and restored clusters.
 package struct FirstNodeOptions: ParsableArguments {
     @Option(help: "Address and port at which other nodes will reach this one.")
     var peerListen = "127.0.0.1:8444"
@@ -19,20 +19,20 @@ package struct FirstNodeOptions: ParsableArguments {
 
     package func read() throws(CommandFailure) -> FirstNode {
         var names: [String] = []
-        for item in tlsNames.flatMap({ Given(text: $0, origin: "--tls-name").items }) { names.append(try item.read(Reader.certificateName)) }
+        for item in tlsNames.flatMap({ RawSetting(text: $0, origin: "--tls-name").items }) { names.append(try item.parse(SettingParser.certificateName)) }
         return FirstNode(
-            peerAddress: try Given(text: peerListen, origin: "--peer-listen").read(Reader.address),
-            apiAddress: try Given(text: listen, origin: "--listen").read(Reader.address), certificateNames: names)
+            peerAddress: try RawSetting(text: peerListen, origin: "--peer-listen").parse(SettingParser.address),
+            apiAddress: try RawSetting(text: listen, origin: "--listen").parse(SettingParser.address), certificateNames: names)
     }
 }
 
-/// What ``FirstNodeOptions`` say.
+/// The parsed values of ``FirstNodeOptions``.
 package struct FirstNode: Sendable {
     package var peerAddress: NodeAddress
     package var apiAddress: NodeAddress
     package var certificateNames: [String]
 
-    /// The node for the registry.
+    /// Returns the node's entry for the registry.
     package func record(key: PrivateKey) throws(CertificateError) -> NewNode {
         NewNode(peerAddress: peerAddress, apiAddress: apiAddress, publicKey: try key.publicKeySHA256(), version: Release.version)
     }

@@ -4,16 +4,17 @@ internal import State
 
 internal import struct Raft.NodeID
 
-/// Which keys the cluster has, and how far a rotation of them is.
+/// The cluster's current key term and the progress of a key rotation.
 package struct KeysReport: Codable, Sendable {
-    /// Of the keys in use.
+    /// The term of the keys in use.
     package var term: UInt32
-    /// A ``Rekeying/Phase``.
+    /// The name of a ``Rekeying/Phase``.
     var phase: String
     var rowsDone: Int?
     var rowsTotal: Int?
     /// Nodes that have not done their part of the phase.
     var waitingFor: [UInt64]
+    /// Describes the data that cannot be decrypted, if that blocks the rotation.
     var obstacle: String?
     /// When the last rotation ended, in seconds since 1970.
     var rotatedAt: Int64?
@@ -24,24 +25,24 @@ package struct KeysReport: Codable, Sendable {
         term = store.keyring.currentTerm
         phase = "\(state.phase)"
         (rowsDone, rowsTotal) = (progress?.done, progress?.total)
-        waitingFor = try member.registry().map { member.awaited(in: state, of: $0, by: view.all).map(\.raw) } ?? []
+        waitingFor = try member.registry().map { member.nodesPendingRekey(in: state, of: $0, by: view.all).map(\.raw) } ?? []
         obstacle = state.obstacle
         rotatedAt = state.finishedAt.map { $0.millisecondsSince1970 / 1_000 }
     }
 
-    /// Nil while no rotation runs.
-    var sentence: String? {
+    /// Describes the rotation's progress; nil if no rotation is running.
+    var progressMessage: String? {
         if let obstacle {
-            return "The key rotation is stuck, and the old keys stay: \(obstacle) does not open. "
+            return "The key rotation is stuck, and the old keys stay: \(obstacle) cannot be decrypted. "
                 + "Delete what is damaged, or replace this node if no other says so. Then run 'conclave operator rotate-keys' again."
         }
-        guard let work else { return nil }
-        if let rowsDone, let rowsTotal { return "Key rotation: \(work), \(rowsDone) of \(rowsTotal) rows." }
+        guard let phaseDescription else { return nil }
+        if let rowsDone, let rowsTotal { return "Key rotation: \(phaseDescription), \(rowsDone) of \(rowsTotal) rows." }
         let nodes = waitingFor.map { "\($0)" }.joined(separator: ", ")
-        return "Key rotation: \(work)." + (nodes.isEmpty ? "" : " It waits for node\(waitingFor.count == 1 ? "" : "s") \(nodes).")
+        return "Key rotation: \(phaseDescription)." + (nodes.isEmpty ? "" : " It waits for node\(waitingFor.count == 1 ? "" : "s") \(nodes).")
     }
 
-    private var work: String? {
+    private var phaseDescription: String? {
         switch Rekeying.Phase.allCases.first(where: { "\($0)" == phase }) {
         case .idle: nil
         case .asked: "making new keys"

@@ -12,8 +12,8 @@ package struct RotateKeys: AsyncParsableCommand {
             Example:
               conclave operator rotate-keys --data-dir /var/lib/conclave
             """)
-    /// The node is asked five times a second, and without a terminal a line is printed at most every two seconds.
-    private static let looksPerLine = 10
+    /// The node is polled five times a second. Without a terminal, a line is printed at most every two seconds.
+    private static let pollsPerLine = 10
 
     @OptionGroup var node: RunningNode
     @Flag(name: .customLong("no-wait"), help: "Exit as soon as the cluster has accepted the request.")
@@ -21,7 +21,7 @@ package struct RotateKeys: AsyncParsableCommand {
     @Flag(name: .customLong("end-sessions"), help: "End all sessions of this region, and revoke unused join and pairing tokens.")
     var endsSessions = false
 
-    /// What the node answers. One of an older release answers nothing.
+    /// The node's response. A node of an older release sends no body.
     struct Accepted: Codable {
         var replacesSessionKey: Bool
     }
@@ -29,19 +29,19 @@ package struct RotateKeys: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
-        let answer = try node.ask(endsSessions ? ClusterRequest.rotateKeysAndEndSessions : .rotateKeys)
+        let answer = try node.sendRequest(endsSessions ? ClusterRequest.rotateKeysAndEndSessions : .rotateKeys)
         if (try? JSONText.value(Accepted.self, from: answer))?.replacesSessionKey != true {
-            FileHandles.say("The key of session tokens stays. To replace it, finish the upgrade to release 0.9.0, and run this command again.")
+            FileHandles.printToStandardError("The key of session tokens stays. To replace it, finish the upgrade to release 0.9.0, and run this command again.")
         }
-        if endsAtOnce { return node.done("The key rotation has begun. 'conclave cluster status' shows how far it is.") }
+        if endsAtOnce { return node.printSuccess("The key rotation has begun. 'conclave cluster status' shows how far it is.") }
         let progress = ProgressLine("Key rotation")
         defer { progress.end() }
         var shown = ""
-        for look in 1... {
-            guard let keys = try report(), let sentence = keys.sentence else { break }
+        for poll in 1... {
+            guard let keys = try report(), let sentence = keys.progressMessage else { break }
             guard keys.obstacle == nil else { throw CommandFailure(description: sentence) }
             progress.update(sentence)
-            if !progress.isShown, node.format == .text, look.isMultiple(of: Self.looksPerLine), sentence != shown {
+            if !progress.isShown, node.format == .text, poll.isMultiple(of: Self.pollsPerLine), sentence != shown {
                 FileHandles.print(sentence + "\n")
                 shown = sentence
             }
@@ -49,12 +49,12 @@ package struct RotateKeys: AsyncParsableCommand {
         }
         progress.end()
         let sessions = endsSessions ? " All sessions under the old keys have ended." : ""
-        node.done("The cluster has new keys, and every node has destroyed the old ones." + sessions)
+        node.printSuccess("The cluster has new keys, and every node has destroyed the old ones." + sessions)
     }
 
     private func report() throws(CommandFailure) -> KeysReport? {
         do { return try node.status().status.keys } catch {
-            throw CommandFailure(description: "the key rotation goes on, but cannot be watched from here: \(error)")
+            throw CommandFailure(description: "the key rotation continues, but cannot be watched from here: \(error)")
         }
     }
 }

@@ -31,7 +31,7 @@ package struct ClusterVerify: ParsableCommand {
     package func run() throws {
         if let repairFrom { return try repair(from: repairFrom) }
         let progress = ProgressLine("Verifying the nodes")
-        let answer = Result { try node.ask(ClusterRequest.verify) }
+        let answer = Result { try node.sendRequest(ClusterRequest.verify) }
         progress.end()
         let report = try JSONText.value(Report.self, from: try answer.get())
         FileHandles.print(node.format == .json ? JSONText.line(report) : report.text)
@@ -39,13 +39,13 @@ package struct ClusterVerify: ParsableCommand {
     }
 
     private func repair(from source: UInt64) throws {
-        func ask(isConfirmed: Bool) throws -> RepairPlan {
-            try JSONText.value(RepairPlan.self, from: try node.ask(ClusterRequest.repairStates(from: source, isConfirmed: isConfirmed)))
+        func requestRepair(isConfirmed: Bool) throws -> RepairPlan {
+            try JSONText.value(RepairPlan.self, from: try node.sendRequest(ClusterRequest.repairStates(from: source, isConfirmed: isConfirmed)))
         }
         func show(_ plan: RepairPlan) { FileHandles.print(node.format == .json ? JSONText.line(plan) : plan.text) }
-        let plan = try ask(isConfirmed: false)
+        let plan = try requestRepair(isConfirmed: false)
         guard !plan.replaced.isEmpty else { return show(plan) }
-        try confirmation.run(typing: "repair", node.format) { isConfirmed in show(isConfirmed ? try ask(isConfirmed: true) : plan) }
+        try confirmation.run(typing: "repair", node.format) { isConfirmed in show(isConfirmed ? try requestRepair(isConfirmed: true) : plan) }
     }
 }
 
@@ -74,7 +74,7 @@ extension ClusterVerify {
             let lines = nodes.map { node in
                 switch (node.result, node.comparison) {
                 case (.passed, .equal): "Node \(node.id): verified, and equal to the other verified nodes."
-                case (.passed, .differs): "Node \(node.id): verified, but differs from \(ClusterFindings.names(node.differsFrom ?? []))."
+                case (.passed, .differs): "Node \(node.id): verified, but differs from \(ClusterFindings.describeNodes(node.differsFrom ?? []))."
                 case (.passed, .notCompared): "Node \(node.id): verified, and not compared with another node."
                 case (.damaged, _), (.notVerified, _): "Node \(node.id): \(node.result.rawValue): \(node.reason?.asOneLine ?? "")."
                 }
@@ -86,13 +86,13 @@ extension ClusterVerify {
     package struct RepairPlan: Codable, Sendable {
         let source: UInt64
         let replaced: [UInt64]
-        /// Whether the nodes that are left meanwhile are no majority.
+        /// Whether the nodes that keep serving during the repair are too few for a quorum.
         let stopsService: Bool
         let isDone: Bool
 
         var text: String {
             guard !replaced.isEmpty else { return "No node is damaged or differs from node \(source). Nothing was changed.\n" }
-            let names = ClusterFindings.names(replaced)
+            let names = ClusterFindings.describeNodes(replaced)
             guard !isDone else { return "The repair of \(names) from node \(source) has begun. 'conclave status' shows how it goes.\n" }
             return "The state of node \(source) will replace that of \(names). What only they hold is lost, except for a copy of each old file.\n"
                 + (stopsService ? "The cluster serves no clients until they have fetched it.\n" : "")
@@ -101,9 +101,8 @@ extension ClusterVerify {
 }
 
 extension ClusterVerify.Report.Node {
-    /// - Parameters:
-    ///   - passed: The nodes that this one must be equal to.
-    ///   - index: Comparisons at earlier log entries do not count.
+    /// - Parameter passed: The nodes that passed verification, all of which this node must equal.
+    /// - Parameter index: Comparisons made at earlier log entries are ignored.
     init(_ id: UInt64, _ result: VerificationResult, _ integrity: NodeStatus.Integrity?, among passed: [UInt64], comparedFrom index: UInt64) {
         switch result {
         case .damaged(let cause): self.init(id: id, result: .damaged, reason: cause)
@@ -121,13 +120,13 @@ extension ClusterVerify.Report.Node {
 }
 
 extension AdminHandler.Answer {
-    /// How a node that waits for its repair answers `conclave cluster verify`.
+    /// The response to `conclave cluster verify` from a damaged node that is waiting for its repair.
     package static func verification(ofDamagedNode id: UInt64, cause: String, others: [(id: UInt64, reason: String)]) -> Self {
         let nodes = others.map { ClusterVerify.Report.Node(id: $0.id, result: .notVerified, reason: $0.reason) }
         return Self(json: ClusterVerify.Report(nodes: (nodes + [.init(id: id, result: .damaged, reason: cause)]).sorted { $0.id < $1.id }))
     }
 
-    /// The same with `--repair-from`.
+    /// The response to `conclave cluster verify --repair-from` from a damaged node that is waiting for its repair.
     package static func repair(ofDamagedNode id: UInt64, from source: UInt64, isConfirmed: Bool) -> Self {
         Self(json: ClusterVerify.RepairPlan(source: source, replaced: [id], stopsService: false, isDone: isConfirmed))
     }

@@ -24,12 +24,12 @@ package struct Compact: ParsableCommand {
 
     package func run() throws {
         let progress = ProgressLine("Compacting the state file")
-        let answer = Result { try node.ask(ClusterRequest.compact) }
+        let answer = Result { try node.sendRequest(ClusterRequest.compact) }
         progress.end()
         let report = try JSONText.value(Report.self, from: try answer.get())
-        let sentence = "The state file had \(Self.size(report.bytesBefore)), and now has \(Self.size(report.bytesAfter)).\n"
-        FileHandles.print(node.format == .json ? JSONText.line(report) : sentence)
+        let message = "The state file had \(Self.formatSize(report.bytesBefore)), and now has \(Self.formatSize(report.bytesAfter)).\n"
+        FileHandles.print(node.format == .json ? JSONText.line(report) : message)
     }
 
-    private static func size(_ byteCount: Int) -> String { byteCount < 10 << 20 ? "\(byteCount >> 10) KiB" : "\(byteCount >> 20) MiB" }
+    private static func formatSize(_ byteCount: Int) -> String { byteCount < 10 << 20 ? "\(byteCount >> 10) KiB" : "\(byteCount >> 20) MiB" }
 }

@@ -3,16 +3,17 @@ internal import FoundationEssentials
 internal import Keyring
 package import State
 
-/// A node's durable verdict on its own state, and what has become of it. One JSON object in the data directory.
+/// Records that a node found its own state damaged, and how it was repaired. Stored as one JSON object in the data
+/// directory.
 package struct DamageRecord: Codable, Equatable, Sendable {
-    /// Damage so soon after a repair points to the disk or the memory, and another repair would not last either.
+    /// Damage this soon after a repair suggests a faulty disk or memory, so another repair would not last either.
     private static let recurrenceMilliseconds: Int64 = 86_400_000
 
-    /// Where the state came from with which the node went on.
+    /// The source of the state with which the node resumed.
     package enum Source: Codable, Equatable, Sendable, CustomStringConvertible {
         case node(UInt64)
         case ownLog
-        /// The damage has passed, or the operator has put a sound file back.
+        /// The damage was transient, or the operator has put an intact file back.
         case ownFile
 
         package var description: String {
@@ -32,7 +33,7 @@ package struct DamageRecord: Codable, Equatable, Sendable {
 
     package let foundAt: Int64
     package let cause: String
-    /// The node whose state the operator has chosen.
+    /// The node that the operator has chosen to repair from.
     package var chosenSource: UInt64?
     /// Whether the state was damaged again within a day of a repair.
     package var isRecurring = false
@@ -45,20 +46,20 @@ package struct DamageRecord: Codable, Equatable, Sendable {
         isRecurring = previous?.repair.map { abs(foundAt - $0.at) < Self.recurrenceMilliseconds } ?? previous?.isRecurring ?? false
     }
 
-    /// - Returns: Nil if there is none. A file that cannot be read counts as damage that is not repaired.
+    /// - Returns: Nil if the directory has no record. An unreadable file counts as unrepaired damage.
     package init?(in directory: DataDirectory) {
         guard PrivateFile.exists(directory.damageFile) else { return nil }
-        let read = try? JSONDecoder().decode(Self.self, from: Data(try TextFile.read(directory.damageFile).utf8))
-        self = read ?? Self(StateDamage(cause: "the record of an earlier verdict is unreadable"), after: nil, at: Timestamp(millisecondsSince1970: 0))
+        let decoded = try? JSONDecoder().decode(Self.self, from: Data(try TextFile.read(directory.damageFile).utf8))
+        self = decoded ?? Self(StateDamage(cause: "the record of an earlier verdict is unreadable"), after: nil, at: Timestamp(millisecondsSince1970: 0))
     }
 
-    package mutating func noteRepair(from source: Source, at now: Timestamp) { repair = Repair(at: now.millisecondsSince1970, source: source) }
+    package mutating func recordRepair(from source: Source, at now: Timestamp) { repair = Repair(at: now.millisecondsSince1970, source: source) }
 
     package func write(in directory: DataDirectory) throws(CommandFailure) {
-        // Numbers and texts always encode.
+        // Encoding numbers and strings cannot fail.
         try TextFile.write(String(decoding: (try? JSONEncoder().encode(self)) ?? Data(), as: UTF8.self) + "\n", to: directory.damageFile)
     }
 
-    /// Whether the repair is less than a day old.
+    /// Whether the repair is less than a day old, or is still pending.
     func isRecent(at now: Timestamp) -> Bool { repair.map { now.millisecondsSince1970 - $0.at < Self.recurrenceMilliseconds } ?? true }
 }

@@ -6,11 +6,11 @@ internal import Processes
 internal import State
 internal import struct Raft.NodeID
 
-/// Findings on the state files of nodes.
+/// Findings about the state files of nodes.
 extension Finding {
     /// - Parameters:
     ///   - blockedReason: Why the repair is blocked; nil if it is not.
-    ///   - isAlone: Whether the cluster has no other node.
+    ///   - isOnlyMember: Whether the cluster has no other node.
     package static func stateDamaged(on node: UInt64, cause: String, blockedReason: String?, isAlone: Bool) -> Finding {
         let restore =
             "stop the node, and restore a snapshot or keep what is readable: "
@@ -32,18 +32,18 @@ extension Finding {
 }
 
 extension NodeContext {
-    /// Below this much free space a compaction is not worth the advice.
+    /// Compaction is not advised if the state file has less free space than this.
     private static let advisedFreeByteCountMin = 16 << 20
 
-    /// What only this node knows of its state file.
+    /// Returns the findings about this node's state file that other nodes cannot detect.
     func stateFindings() async throws -> [Finding] {
         let (node, now) = (member.node.id.raw, member.node.clock.now)
-        return try await blocking { [self] in
+        return try await runBlocking { [self] in
             [repairFinding(of: node, at: now), try deletionFinding(of: node), try compactionAdvice(for: node)].compactMap { $0 }
         }
     }
 
-    /// No restart follows by itself, since the open file may be the only copy.
+    /// Reports a deleted state file. The node does not restart by itself, since the open file may be the only copy.
     private func deletionFinding(of node: UInt64) throws -> Finding? {
         guard try store.environment.isFileDeleted() else { return nil }
         return Finding(
@@ -53,7 +53,7 @@ extension NodeContext {
             advice: "Write it again: conclave operator compact --data-dir ITS_DIRECTORY")
     }
 
-    /// Lasts until the operator deletes the damaged copy.
+    /// Reports a completed repair until the operator deletes the damaged copy.
     private func repairFinding(of node: UInt64, at now: Timestamp) -> Finding? {
         guard let record = DamageRecord(in: directory), let repair = record.repair, PrivateFile.exists(directory.damagedStateDirectory) else {
             return nil
@@ -61,7 +61,7 @@ extension NodeContext {
         return Finding(
             "state-repaired", record.isRecent(at: now) ? .warning : .advice, subject: "node \(node)",
             text: "Node \(node) has recovered from \(repair.source). Its state file was damaged: \(record.cause).",
-            advice: "Check the disk and the memory of node \(node). Then, on its machine: rm -r \(directory.damagedStateDirectory.forShell)",
+            advice: "Check the disk and the memory of node \(node). Then, on its machine: rm -r \(directory.damagedStateDirectory.shellQuoted)",
             since: Timestamp(millisecondsSince1970: repair.at))
     }
 
@@ -76,7 +76,7 @@ extension NodeContext {
 }
 
 extension ClusterFindings {
-    /// What every node can tell from the statuses of the others.
+    /// Returns the state findings that any node can derive from the statuses of the others.
     static func stateFindings(_ rows: [ClusterStatus.Row]) -> [Finding] {
         var found = rows.compactMap { row in
             row.verification?.damage.map {
@@ -99,10 +99,10 @@ extension ClusterFindings {
                     advice: "Upgrade the leader, so that it repairs itself, or let another node lead: "
                         + "conclave cluster transfer-leader --data-dir DIRECTORY"))
         }
-        return found + [difference(rows)].compactMap { $0 }
+        return found + [divergenceFinding(rows)].compactMap { $0 }
     }
 
-    private static func difference(_ rows: [ClusterStatus.Row]) -> Finding? {
+    private static func divergenceFinding(_ rows: [ClusterStatus.Row]) -> Finding? {
         let pairs = Set(rows.flatMap { row in (row.verification?.differsFrom ?? []).map { [min(row.id, $0), max(row.id, $0)] } })
         let outvoted = rows.filter { $0.verification?.outvoted == true }.map(\.id)
         guard !pairs.isEmpty || !outvoted.isEmpty else { return nil }
@@ -111,7 +111,7 @@ extension ClusterFindings {
         return Finding(
             "state-differs", .critical,
             text: "\(facts). No verification tells which is right, so no state is overwritten and no node gets a snapshot."
-                + (outvoted.isEmpty ? "" : " The minority answers no clients: \(names(outvoted))."),
+                + (outvoted.isEmpty ? "" : " The minority answers no clients: \(describeNodes(outvoted))."),
             advice: "The majority may be wrong. Save each side with conclave operator snapshot save FILE --local, and compare what they hold. "
                 + "Then choose: conclave cluster verify --repair-from NODE --data-dir DIRECTORY", grace: .seconds(4))
     }

@@ -6,9 +6,9 @@ internal import State
 internal import Synchronization
 internal import struct Raft.NodeID
 
-/// Answers `conclave cluster verify` and `conclave operator compact` in a running node. Safe from any thread.
+/// Handles `conclave cluster verify` and `conclave operator compact` in a running node. Thread-safe.
 struct VerificationHandler: Sendable {
-    /// Busy nodes compare their rows every four seconds.
+    /// Allows for several comparisons, which busy nodes make every four seconds.
     private static let comparisonTimeout = Swift.Duration.seconds(15)
 
     let node: NodeContext
@@ -19,7 +19,7 @@ struct VerificationHandler: Sendable {
         let passed = results.filter { $0.value == .passed }.keys.map(\.raw)
         let deadline = ContinuousClock.now + Self.comparisonTimeout
         while true {
-            let view = try await node.member.look()
+            let view = try await node.member.refreshView()
             let nodes = results.sorted { $0.key < $1.key }.map { id, result in
                 ClusterVerify.Report.Node(id.raw, result, view.all.first { $0.id == id.raw }?.integrity, among: passed, comparedFrom: start)
             }
@@ -32,7 +32,7 @@ struct VerificationHandler: Sendable {
 
     /// Replaces every state that is damaged or differs from that of `source`.
     func repair(from source: UInt64, isConfirmed: Bool) async throws -> ClusterVerify.RepairPlan {
-        let view = try await node.member.look()
+        let view = try await node.member.refreshView()
         guard let chosen = view.all.first(where: { $0.id == source }) else {
             throw CommandFailure(description: "node \(source) does not answer; 'conclave cluster status' shows the nodes that do")
         }
@@ -41,19 +41,19 @@ struct VerificationHandler: Sendable {
             throw CommandFailure(description: "node \(source) is damaged itself, or has a log conflict; name another node")
         }
         // An outvoted node may lag too far to be compared.
-        let unserving = view.all.filter { $0.integrity?.damage != nil || $0.integrity?.isOutvoted == true }.map(\.id)
-        let targets = Set(integrity.differsFrom + unserving.filter { $0 != source && !integrity.equalTo.contains($0) }).sorted()
+        let notServing = view.all.filter { $0.integrity?.damage != nil || $0.integrity?.isOutvoted == true }.map(\.id)
+        let targets = Set(integrity.differsFrom + notServing.filter { $0 != source && !integrity.equalTo.contains($0) }).sorted()
         if let absent = targets.first(where: { id in !view.all.contains { $0.id == id && $0.integrity != nil } }) {
             throw CommandFailure(description: "node \(absent) differs, but is down or runs a release before 0.10.0; start, upgrade or remove it")
         }
         let working = view.all.count { !targets.contains($0.id) && chosen.voters.contains($0.id) }
         let plan = ClusterVerify.RepairPlan(source: source, replaced: targets, stopsService: working <= chosen.voters.count / 2, isDone: isConfirmed)
         guard isConfirmed else { return plan }
-        // This node last, since it restarts.
+        // This node goes last, since the repair restarts it.
         let ordered = targets.filter { $0 != view.own.id } + targets.filter { $0 == view.own.id }
-        for (place, target) in ordered.enumerated() {
+        for (index, target) in ordered.enumerated() {
             do { try await node.member.replaceState(of: NodeID(target), from: NodeID(source)) } catch {
-                let done = place == 0 ? "" : "the repair has begun on \(ClusterFindings.names(Array(ordered[..<place]))), but "
+                let done = index == 0 ? "" : "the repair has begun on \(ClusterFindings.describeNodes(Array(ordered[..<index]))), but "
                 throw CommandFailure(description: "\(done)node \(target) does not answer; run the command again")
             }
         }
@@ -72,7 +72,7 @@ struct VerificationHandler: Sendable {
             throw CommandFailure(description: "the new file needs \(needed >> 20) MiB, and only \(free >> 20) MiB are free; free some space")
         }
         do {
-            try await blocking { try Compaction.run(environment) }
+            try await runBlocking { try Compaction.run(environment) }
         } catch Compaction.Failure.busy {
             throw CommandFailure(description: "a backup or a verification is still reading the old file; nothing has changed, so try again later")
         } catch Compaction.Failure.interrupted {

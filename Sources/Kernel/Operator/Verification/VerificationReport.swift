@@ -1,19 +1,19 @@
 internal import Encodings
 internal import Node
 
-/// What is known of one node's state file, in `conclave cluster status`.
+/// The verification status of one node's state file, in `conclave cluster status`.
 struct NodeVerification: Codable, Equatable, Sendable {
     enum Comparison: String, Codable, Sendable {
         case equal
         case differs
-        /// No other node answers that keeps checksums, or none has been at the same log entry yet.
+        /// No other node that keeps checksums is reachable, or none has been at the same log entry yet.
         case notCompared = "not compared"
     }
 
     /// When a verification last passed, as RFC 3339.
     var verifiedAt: String?
     var comparison = Comparison.notCompared
-    /// The remaining members are those of `NodeStatus.Integrity`, and nil where they say nothing.
+    /// This member and the following ones mirror `NodeStatus.Integrity`, and are nil if there is nothing to report.
     var differsFrom: [UInt64]?
     var outvoted: Bool?
     var failure: String?
@@ -35,11 +35,11 @@ extension NodeVerification {
     }
 }
 
-/// The same for all nodes, in `conclave status`.
+/// The verification status of all nodes, in `conclave status`.
 struct ClusterVerification: Codable, Sendable {
-    /// The oldest among the last verifications of the nodes that answer.
+    /// The oldest of the reachable nodes' latest verification times.
     let verifiedAt: String
-    /// `equal` only if that holds for every node.
+    /// `equal` only if every node was verified and found equal.
     let comparison: NodeVerification.Comparison
     /// The nodes that do not answer, are damaged, or run a release without verification.
     let unverified: [UInt64]
@@ -56,13 +56,13 @@ struct ClusterVerification: Codable, Sendable {
         comparison = differs ? .differs : unverified.isEmpty && notCompared.isEmpty ? .equal : .notCompared
     }
 
-    var sentence: String {
-        let missing = unverified.isEmpty ? "" : ", except on \(ClusterFindings.names(unverified))"
+    var summaryLine: String {
+        let missing = unverified.isEmpty ? "" : ", except on \(ClusterFindings.describeNodes(unverified))"
         let compared =
             switch comparison {
             case .equal: "equal on all nodes"
             case .differs: "differs between nodes"
-            case .notCompared: "not compared on \(ClusterFindings.names((unverified + notCompared).sorted()))"
+            case .notCompared: "not compared on \(ClusterFindings.describeNodes((unverified + notCompared).sorted()))"
             }
         return "Stored data: verified at \(verifiedAt)\(missing); \(compared)."
     }

@@ -23,7 +23,7 @@ package final class PeerTransport: Sendable {
     private let callerContexts: TLSContextBox
     private let identity: PeerIdentity
     private let openProtocols: [String]
-    private let guests: GuestProtocol?
+    private let guests: ExternalPeerProtocol?
 
     /// On the event loop only. Nothing happens before ``start()``; must be ended by ``shutdown()``, also when the start failed.
     ///
@@ -38,7 +38,7 @@ package final class PeerTransport: Sendable {
     /// - Throws: ``PeerTransportError``.
     package init(
         configuration: PeerTransportConfiguration, credential: Credential, authoritiesPEM: String,
-        additionalProtocols: [String: @Sendable (any Channel) -> EventLoopFuture<Void>] = [:], guests: GuestProtocol? = nil,
+        additionalProtocols: [String: @Sendable (any Channel) -> EventLoopFuture<Void>] = [:], guests: ExternalPeerProtocol? = nil,
         eventLoop: any EventLoop, logger: Logger, handler: any PeerTransportHandler
     ) throws(PeerTransportError) {
         eventLoop.preconditionInEventLoop()
@@ -104,7 +104,7 @@ package final class PeerTransport: Sendable {
     package func statistics() -> [NodeID: PeerStatistics] { core.value.statistics() }
 
     private static func contexts(
-        _ credential: Credential, _ authoritiesPEM: String, _ identity: PeerIdentity, _ openProtocols: [String], _ guests: GuestProtocol?
+        _ credential: Credential, _ authoritiesPEM: String, _ identity: PeerIdentity, _ openProtocols: [String], _ guests: ExternalPeerProtocol?
     ) throws(PeerTransportError) -> (listener: TLSContext, caller: TLSContext) {
         let named: PeerIdentity?
         do throws(CertificateError) {
@@ -112,7 +112,7 @@ package final class PeerTransport: Sendable {
         } catch { throw .tls(TLSError(code: .configuration, reason: error.description)) }
         guard named == identity else { throw .credentialNamesAnotherNode }
         do throws(TLSError) {
-            func context(_ openProtocols: [String], _ guests: GuestProtocol?) throws(TLSError) -> TLSContext {
+            func context(_ openProtocols: [String], _ guests: ExternalPeerProtocol?) throws(TLSError) -> TLSContext {
                 // Whether the node is welcome is asked after the handshake, where the refusal can say why.
                 try .peer(
                     credential: credential, trusting: authoritiesPEM, applicationProtocol: WireFormat.applicationProtocol,

@@ -2,10 +2,11 @@ package import NIOCore
 import NIOPosix
 import TLS
 
-/// Holds the peer port of a sealed node, which has no key for TLS yet. It ends each handshake with one alert, so that callers can tell a sealed
-/// node from a dead one. The alert is not authenticated: it may change what a status shows, and must decide nothing.
+/// Listens on the peer port of a sealed node, which has no TLS key yet. It ends each handshake with an alert, so that
+/// peers can tell a sealed node from a dead one. The alert is not authenticated: it may change what a status shows, but
+/// must not influence any decision.
 package struct SealedListener: Sendable {
-    /// `certificate_unobtainable` (RFC 6066 section 9), which no handshake of an open node sends.
+    /// `certificate_unobtainable` (RFC 6066 section 9), which an unsealed node never sends.
     fileprivate static let alert: UInt8 = 111
     private static let connectionsMax = 32
 
@@ -32,12 +33,13 @@ package struct SealedListener: Sendable {
     }
 
     package func close() async {
-        // It may have ended already.
+        // The channel may be closed already.
         try? await channel.close()
     }
 }
 
-/// Answers the caller's first bytes. The caller closes: a close on this side with bytes unread would reset the connection, and lose the alert.
+/// Replies to the peer's first bytes with the alert, and leaves closing to the peer. Closing here with unread bytes
+/// would reset the connection and lose the alert.
 private final class AlertHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -47,7 +49,7 @@ private final class AlertHandler: ChannelInboundHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard !isAnswered else { return }
         isAnswered = true
-        // A record of RFC 8446 section 5.1: an alert, the legacy version, two bytes of content, fatal.
+        // A TLS record (RFC 8446 section 5.1): type alert, the legacy version, length 2, level fatal, the alert code.
         context.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: [21, 3, 3, 0, 2, 2, SealedListener.alert])), promise: nil)
     }
 
@@ -55,6 +57,6 @@ private final class AlertHandler: ChannelInboundHandler {
 }
 
 extension TLSError {
-    /// Whether the other side says that it is a ``SealedListener``.
+    /// Whether the peer sent the alert of a ``SealedListener``.
     package var isFromSealedNode: Bool { alertReceived == SealedListener.alert }
 }

@@ -2,7 +2,7 @@ import ByteCodec
 import NIOCore
 import Raft
 
-/// The core's small values in a frame.
+/// Encodes the Raft core's basic value types into frames.
 extension ByteBuffer {
     mutating func write(_ node: NodeID) { write(node.raw) }
     mutating func write(_ term: Term) { write(term.raw) }
@@ -68,7 +68,7 @@ extension ByteBuffer {
 }
 
 extension ByteReader {
-    /// A number that somebody may add to.
+    /// Reads a number that may later be incremented. It is limited to `Int64.max` to leave room before an overflow.
     mutating func counter() throws(DecodingFailure) -> UInt64 {
         let value: UInt64 = try number()
         guard value <= UInt64(Int64.max) else { throw .limitExceeded }

@@ -21,7 +21,7 @@ extension Frame {
         }
     }
 
-    /// At least as many bytes as ``encode(into:version:)`` writes.
+    /// An upper bound on the number of bytes that ``encode(into:version:)`` writes.
     package var byteCountMax: Int {
         switch self {
         case .raft(_, let payload): Self.fixedBytesMax + payload.byteCountMax
@@ -35,9 +35,9 @@ extension Frame {
     /// Room for length, kind, and the fields around a body or a message.
     private static let fixedBytesMax = 32
 
-    /// Appends the whole frame, length first.
+    /// Appends the whole frame, starting with its length.
     ///
-    /// - Parameter version: The one that both ends agreed on.
+    /// - Parameter version: The negotiated protocol version.
     package func encode(into buffer: inout ByteBuffer, version: UInt16) {
         let start = buffer.writerIndex
         buffer.writeInteger(UInt32(0))
@@ -68,10 +68,10 @@ extension Frame {
         }
     }
 
-    /// Reads what follows the length of a frame: kind and body.
+    /// Decodes the part of a frame that follows its length: the kind and the body.
     ///
-    /// - Parameter version: The one that both ends agreed on.
-    /// - Throws: ``WireError``; never traps, whatever the bytes are, and reserves at most a small multiple of their number.
+    /// - Parameter version: The negotiated protocol version.
+    /// - Throws: ``WireError``. Never traps on any input, and allocates at most a small multiple of the input's size.
     package init(decoding bytes: ByteBuffer, version: UInt16) throws(WireError) {
         guard let number = bytes.getInteger(at: bytes.readerIndex, as: UInt8.self) else { throw .emptyFrame }
         guard let kind = FrameKind(rawValue: number) else { throw .unknownKind(number) }
@@ -99,10 +99,10 @@ extension ByteBuffer {
 }
 
 extension ByteReader {
-    /// - Parameter bytes: What this reads, from the kind on.
+    /// - Parameter bytes: The buffer that this reader reads, starting at the frame's kind.
     fileprivate mutating func frame(_ kind: FrameKind, in bytes: ByteBuffer, version: UInt16) throws(DecodingFailure) -> Frame {
         switch kind {
-        // Later versions may say more in these three.
+        // Later protocol versions may append fields to these three frames.
         case .hello:
             defer { skipRest() }
             return .hello(try hello())
@@ -123,10 +123,10 @@ extension ByteReader {
         }
     }
 
-    /// A field that shares the storage of `bytes`, which this reads.
+    /// Reads a field without copying it. `bytes` must be the buffer that this reader reads.
     private mutating func slice(of bytes: ByteBuffer) throws(DecodingFailure) -> ByteBuffer {
-        let place = try skipField(length: .uint32)
-        guard let slice = bytes.getSlice(at: bytes.readerIndex + place.lowerBound, length: place.count) else { throw .truncated }
+        let range = try skipField(length: .uint32)
+        guard let slice = bytes.getSlice(at: bytes.readerIndex + range.lowerBound, length: range.count) else { throw .truncated }
         return slice
     }
 

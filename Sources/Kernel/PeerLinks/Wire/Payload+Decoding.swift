@@ -2,9 +2,9 @@ import ByteCodec
 import Raft
 
 extension ByteReader {
-    /// The message of a body of `kind`.
+    /// Decodes the Raft message in the body of a frame of the given kind.
     ///
-    /// - Parameter version: The one that both ends agreed on. No field differs by it yet.
+    /// - Parameter version: The negotiated protocol version. No field depends on it yet.
     mutating func payload(_ kind: FrameKind, version: UInt16) throws(DecodingFailure) -> Message.Payload {
         switch kind {
         case .preVote: return .preVote(try voteRequest())

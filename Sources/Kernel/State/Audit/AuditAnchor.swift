@@ -4,36 +4,37 @@ package import Crypto
 package import LMDB
 package import Raft
 
-/// What the cluster knows of a node's trail. The node cannot take it back.
+/// The replicated state's record of a node's audit trail. The node cannot retract it.
 package struct AuditAnchor: Equatable, Codable, Sendable {
-    /// The first ones are kept, and the last.
+    /// Maximum number of losses kept. Beyond it, the earliest ones and the latest one remain.
     static let lossesMax = 64
 
     package var head = ChainHead.empty
-    /// Records that were anchored, and that the node did not have any more when it started.
+    /// Ranges of records that were anchored, but were missing when the node started.
     package var losses: [ClosedRange<UInt64>] = []
 
     package init() {}
 }
 
-/// A node says how far its trail is, and which ``AuditDebt``s are in it.
+/// The command by which a node reports the head of its audit trail, and which ``PendingAuditRecords`` the trail now
+/// contains.
 package struct AnchorTrail: Equatable, Sendable {
-    package static let paidMax = 8_192
+    package static let clearedMax = 8_192
 
     let node: NodeID
-    /// The anchor that the node has compared its files with. The command is refused if there is another one by now.
-    let former: ChainHead
+    /// The anchor that the node compared its files with. The command is refused if the anchor has changed since.
+    let previous: ChainHead
     let head: ChainHead
     let loss: ClosedRange<UInt64>?
-    /// Those of calls stand last.
-    let paid: [AuditDebt.Key]
+    /// The keys of the pending records to clear. Keys that identify a call come last.
+    let cleared: [PendingAuditRecords.Key]
 
-    package init(of node: NodeID, from former: ChainHead, to head: ChainHead, loss: ClosedRange<UInt64>?, paid: [AuditDebt.Key]) {
-        (self.node, self.former, self.head, self.loss, self.paid) = (node, former, head, loss, paid.filter { !$0.isOfCall } + paid.filter(\.isOfCall))
+    package init(of node: NodeID, from previous: ChainHead, to head: ChainHead, loss: ClosedRange<UInt64>?, cleared: [PendingAuditRecords.Key]) {
+        (self.node, self.previous, self.head, self.loss, self.cleared) = (node, previous, head, loss, cleared.filter { !$0.isCallKey } + cleared.filter(\.isCallKey))
     }
 
-    /// Then it is a command of ``FeatureLevel/v0_8``, with a tag of its own and a second list.
-    var paysCalls: Bool { paid.last?.isOfCall ?? false }
+    /// If true, the command needs ``FeatureLevel/v0_8``, and is encoded with its own tag and a second list.
+    var hasCallKeys: Bool { cleared.last?.isCallKey ?? false }
 }
 
 extension AuditAnchor {
@@ -60,7 +61,7 @@ extension AuditAnchor {
 }
 
 extension Command {
-    /// The mutation's account plays no part.
+    /// The mutation's account is ignored.
     package static func anchorTrail(_ command: AnchorTrail) -> Command { Command(command) }
 }
 
@@ -70,33 +71,33 @@ extension AnchorTrail: StateCommand {
     package static let tags = [tag, tagWithCalls]
 
     package func write(to bytes: inout [UInt8]) {
-        bytes.write(UInt8(paysCalls ? Self.tagWithCalls : Self.tag))
+        bytes.write(UInt8(hasCallKeys ? Self.tagWithCalls : Self.tag))
         bytes.write(node.raw)
-        former.write(to: &bytes)
+        previous.write(to: &bytes)
         head.write(to: &bytes)
         bytes.write(optional: loss) { $0.write(range: $1) }
-        bytes.write(list: paid.filter { !$0.isOfCall }) { $1.write(to: &$0) }
-        if paysCalls { bytes.write(list: paid.filter(\.isOfCall)) { $1.write(to: &$0) } }
+        bytes.write(list: cleared.filter { !$0.isCallKey }) { $1.write(to: &$0) }
+        if hasCallKeys { bytes.write(list: cleared.filter(\.isCallKey)) { $1.write(to: &$0) } }
     }
 
     package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
-        let paysCalls = tag == Self.tagWithCalls
-        (node, former, head) = (NodeID(try reader.number()), try ChainHead(from: &reader), try ChainHead(from: &reader))
+        let isTagWithCalls = tag == Self.tagWithCalls
+        (node, previous, head) = (NodeID(try reader.number()), try ChainHead(from: &reader), try ChainHead(from: &reader))
         loss = try reader.optional { reader throws(DecodingFailure) in try reader.range() }
-        let ofEntries = try reader.debts(ofCalls: false)
-        paid = paysCalls ? ofEntries + (try reader.debts(ofCalls: true)) : ofEntries
-        guard self.paysCalls == paysCalls else { throw .unknownValue }
+        let entryKeys = try reader.pendingRecordKeys(ofCalls: false)
+        cleared = isTagWithCalls ? entryKeys + (try reader.pendingRecordKeys(ofCalls: true)) : entryKeys
+        guard self.hasCallKeys == isTagWithCalls else { throw .unknownValue }
     }
 
-    package var level: FeatureLevel { paysCalls ? .v0_8 : .v0_5 }
+    package var level: FeatureLevel { hasCallKeys ? .v0_8 : .v0_5 }
     package func effects(in schema: Schema) -> CommandEffects { .none }
     package var revocation: Revocation? { nil }
-    package var claimsPresent: Bool { true }
+    package var requiresConfirmedTime: Bool { true }
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
-    package func protection(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
-    package func noteActs(of outcome: Outcome, in transition: inout Transition) {}
-    package func record(_ outcome: Outcome, in fields: inout AuditFields) {}
+    package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
+    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }
 
 extension ByteWriter {
@@ -113,7 +114,7 @@ extension ByteReader {
         return first...last
     }
 
-    fileprivate mutating func debts(ofCalls: Bool) throws(DecodingFailure) -> [AuditDebt.Key] {
-        try list(max: AnchorTrail.paidMax) { reader throws(DecodingFailure) in try AuditDebt.Key(from: &reader, isOfCall: ofCalls) }
+    fileprivate mutating func pendingRecordKeys(ofCalls: Bool) throws(DecodingFailure) -> [PendingAuditRecords.Key] {
+        try list(max: AnchorTrail.clearedMax) { reader throws(DecodingFailure) in try PendingAuditRecords.Key(from: &reader, isCallKey: ofCalls) }
     }
 }

@@ -3,22 +3,23 @@ package import ByteCodec
 package import Crypto
 package import LMDB
 
-/// Whether the nodes without a setting of their own keep an audit trail. A cluster from before ``FeatureLevel/v0_9`` has no such row, which is "off".
+/// Whether nodes without a setting of their own keep an audit trail. A cluster created before ``FeatureLevel/v0_9`` has
+/// no such row, which means "off".
 package struct AuditSwitch: Equatable, Sendable {
     package let isOn: Bool
     package let since: Timestamp
-    /// The position in the log of the command that changed it.
+    /// The log index of the command that last changed the switch.
     package let index: UInt64
     /// See ``SwitchAudit/author``.
     package let author: String?
 }
 
-/// Sets the ``AuditSwitch``. A switch that stands so already keeps its time and its author.
+/// Sets the ``AuditSwitch``. If the switch already has that value, it keeps its time and author.
 package struct SwitchAudit: Equatable, Sendable {
     fileprivate static let authorByteCountMax = 128
 
     let isOn: Bool
-    /// The operator, for the records of all nodes; nil when the cluster is made.
+    /// The operator, to be named in the audit records of all nodes; nil when the cluster is created.
     let author: String?
 
     package init(isOn: Bool, by author: String?) { (self.isOn, self.author) = (isOn, author) }
@@ -26,7 +27,7 @@ package struct SwitchAudit: Equatable, Sendable {
 
 extension AuditSwitch {
     private static let format: UInt8 = 1
-    /// In the table `cluster`.
+    /// The row's key in the table `cluster`.
     fileprivate static let key = ShortBytes { $0.write(raw: "audit".utf8.span.bytes) }
 
     func write(to bytes: inout [UInt8]) {
@@ -44,7 +45,7 @@ extension AuditSwitch {
 }
 
 extension StateStore {
-    /// Nil if it was never set.
+    /// Returns nil if the switch was never set.
     package func auditSwitch() throws -> AuditSwitch? { try environment.read { txn in try auditSwitch(in: txn) } }
 
     fileprivate func auditSwitch(in txn: borrowing some Transaction & ~Copyable) throws -> AuditSwitch? {
@@ -56,7 +57,7 @@ extension StateStore {
 }
 
 extension Command {
-    /// The mutation's account plays no part.
+    /// The mutation's account is ignored.
     package static func switchAudit(_ command: SwitchAudit) -> Command { Command(command) }
 }
 
@@ -81,11 +82,11 @@ extension SwitchAudit: StateCommand {
     package var level: FeatureLevel { .v0_9 }
     package func effects(in schema: Schema) -> CommandEffects { .none }
     package var revocation: Revocation? { nil }
-    package var claimsPresent: Bool { true }
+    package var requiresConfirmedTime: Bool { true }
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
-    package func protection(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
-    package func noteActs(of outcome: Outcome, in transition: inout Transition) {}
-    package func record(_ outcome: Outcome, in fields: inout AuditFields) {}
+    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+    package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
+    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }
 
 extension ByteReader {

@@ -13,18 +13,18 @@ extension StateStore {
         }
     }
 
-    /// The first ones by their keys: of those that go by their entries, the oldest.
-    package func auditDebts(of node: NodeID, limit: Int) throws -> [AuditDebt] {
+    /// Returns the first `limit` pending records in key order. Among those keyed by log index, these are the oldest.
+    package func pendingAuditRecords(of node: NodeID, limit: Int) throws -> [PendingAuditRecords] {
         try environment.read { txn in
-            var (debts, row) = ([AuditDebt](), [UInt8]())
-            try tables.audit.raw.forEach(prefix: AuditDebt.Key.prefix(node).span.bytes, in: txn) { key, sealed in
-                guard debts.count < limit else { return .stop }
+            var (records, row) = ([PendingAuditRecords](), [UInt8]())
+            try tables.audit.raw.forEach(prefix: PendingAuditRecords.Key.prefix(node).span.bytes, in: txn) { key, sealed in
+                guard records.count < limit else { return .stop }
                 try keyring.openRecord(sealed, table: tables.audit.name, key: key, into: &row)
-                let place = try AuditDebt.Key(decoding: key)
-                debts.append(try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try AuditDebt.read(place, from: &reader) })
+                let recordKey = try PendingAuditRecords.Key(decoding: key)
+                records.append(try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try PendingAuditRecords.read(recordKey, from: &reader) })
                 return .continue
             }
-            return debts
+            return records
         }
     }
 }

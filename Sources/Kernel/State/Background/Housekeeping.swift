@@ -1,7 +1,7 @@
 import Synchronization
 internal import Threads
 
-/// The thread that does small things once a second, on every node, such as writing down when something was last used.
+/// A thread on every node that runs small jobs once a second, such as recording last-used times.
 package final class Housekeeping: Sendable {
     /// Time between two rounds, in milliseconds.
     private static let intervalMilliseconds = 1_000

@@ -1,10 +1,10 @@
 package import Logging
 
-/// Brings the rows of the state to the layout of its level, by proposing it: see ``Migration``.
+/// Proposes the steps that migrate the state's rows to the layout of its feature level; see ``Migration``.
 package struct Migrator: LeaderTask {
-    /// Steps proposed at a time, a second apart, so that clients have most of the log.
+    /// Steps proposed per round. Rounds are a second apart, which leaves most of the log's capacity to clients.
     private static let stepsPerRound = 20
-    private static let pause = Duration.seconds(1)
+    private static let roundInterval = Duration.seconds(1)
 
     private let logger: Logger
 
@@ -12,13 +12,13 @@ package struct Migrator: LeaderTask {
 
     package func run(with state: StateHandle) async {
         while !Task.isCancelled {
-            await proceed(with: state)
-            await state.rest(Self.pause)
+            await proposeNextSteps(with: state)
+            await state.sleep(Self.roundInterval)
         }
     }
 
-    /// Proposes the next steps, if there are any. A step that is refused or lost is made up for in a later round.
-    func proceed(with state: StateHandle) async {
+    /// Proposes the next steps, if there are any. A step that is refused or lost is retried in a later round.
+    func proposeNextSteps(with state: StateHandle) async {
         do {
             guard try state.store.isMigrating() else { return }
         } catch {

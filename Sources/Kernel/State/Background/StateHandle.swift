@@ -1,23 +1,23 @@
 internal import Keyring
 package import Requests
 
-/// The replicated state for work that is no call of the API: a leader's tasks, the operator's requests, links to other clusters.
+/// Access to the replicated state for work outside API calls: leader tasks, admin requests and links to other clusters.
 ///
-/// It proposes commands in the cluster's own name, and waits until queries of ``store`` see them. Safe from any thread.
+/// The handle proposes commands on behalf of the cluster itself, and waits until queries of ``store`` see them.
+/// Thread-safe.
 package struct StateHandle: Sendable {
     package typealias Clock = @Sendable () -> Timestamp
-    /// Waits for so long, or until the task is cancelled.
-    package typealias Rest = @Sendable (Duration) async -> Void
+    /// Sleeps for the duration, or until the task is cancelled.
+    package typealias Sleep = @Sendable (Duration) async -> Void
 
     package let store: StateStore
     private var log: any ReplicatedLog
     private let visibility: any StateVisibility
     private var clock: Clock
-    private var resting: Rest = { try? await Task.sleep(for: $0) }
+    private var sleeper: Sleep = { try? await Task.sleep(for: $0) }
 
-    /// - Parameters:
-    ///   - visibility: The log's ``Applier``.
-    ///   - clock: Gives mutations their time.
+    /// - Parameter visibility: The log's ``Applier``.
+    /// - Parameter clock: Supplies the timestamps of mutations.
     package init(store: StateStore, log: any ReplicatedLog, visibility: any StateVisibility, clock: @escaping Clock) {
         self.store = store
         self.log = log
@@ -25,16 +25,16 @@ package struct StateHandle: Sendable {
         self.clock = clock
     }
 
-    /// The same handle for the length of one leadership.
+    /// Returns a copy of the handle that is valid for one leadership.
     ///
-    /// - Parameter log: Refuses proposals once that leadership is over.
-    package func leading(on log: any ReplicatedLog, rest: @escaping Rest) -> StateHandle {
+    /// - Parameter log: A log that refuses proposals once that leadership is over.
+    package func forLeadership(on log: any ReplicatedLog, sleep: @escaping Sleep) -> StateHandle {
         var handle = self
-        (handle.log, handle.resting) = (log, rest)
+        (handle.log, handle.sleeper) = (log, sleep)
         return handle
     }
 
-    /// The same handle with another clock.
+    /// Returns a copy of the handle that uses another clock.
     package func timed(by clock: @escaping Clock) -> StateHandle {
         var handle = self
         handle.clock = clock
@@ -43,28 +43,28 @@ package struct StateHandle: Sendable {
 
     package var now: Timestamp { clock() }
 
-    /// Waits for so long, or until the task is cancelled.
-    package func rest(_ duration: Duration) async { await resting(duration) }
+    /// Sleeps for the duration, or until the task is cancelled.
+    package func sleep(_ duration: Duration) async { await sleeper(duration) }
 
     // MARK: Proposing
 
-    /// Puts a command through the log. Queries may not see its changes yet when this returns.
+    /// Proposes a command and returns its outcome. Queries may not see its changes yet.
     ///
     /// - Parameter time: The mutation's time; ``now`` if nil.
     package func propose(_ command: Command, in account: AccountID = .nobody, at time: Timestamp? = nil) async throws(ProposalFailure) -> Outcome {
         try await submit(mutation(command, in: account, at: time))
     }
 
-    /// Puts a command through the log, and returns when queries see its changes.
-    package func change(_ command: Command, in account: AccountID = .nobody) async throws(ProposalFailure) -> Outcome {
+    /// Proposes a command, and returns once queries see its changes.
+    package func proposeAndWait(_ command: Command, in account: AccountID = .nobody) async throws(ProposalFailure) -> Outcome {
         let outcome = try await propose(command, in: account)
         await waitUntilVisible()
         return outcome
     }
 
-    /// Proposes commands that do not depend on each other, all at once, and waits for what comes of them.
+    /// Proposes independent commands concurrently and waits for all of them.
     ///
-    /// - Returns: How many the log has applied, with whatever outcome.
+    /// - Returns: The number of commands that were applied, whatever their outcome.
     @discardableResult
     package func propose(all commands: [(account: AccountID, command: Command)], at time: Timestamp? = nil) async -> Int {
         await withTaskGroup(of: Bool.self) { group in
@@ -76,12 +76,12 @@ package struct StateHandle: Sendable {
         }
     }
 
-    /// The mutation that ``propose(_:in:at:)`` submits: for a caller that must adjust it, or that cannot wait.
+    /// Builds the mutation that ``propose(_:in:at:)`` would submit, for callers that must adjust it or cannot wait.
     package func mutation(_ command: Command, in account: AccountID = .nobody, at time: Timestamp? = nil) -> Mutation {
         Mutation(account: account, at: time ?? now, keyTerm: store.keyring.currentTerm, command: command)
     }
 
-    /// Puts a mutation through the log as it is.
+    /// Proposes a mutation unmodified, and returns its outcome.
     package func submit(_ mutation: Mutation) async throws(ProposalFailure) -> Outcome {
         try await withCheckedContinuation { applied in log.propose(mutation) { applied.resume(returning: $0) } }.get()
     }
@@ -94,18 +94,18 @@ package struct StateHandle: Sendable {
         await waitUntilVisible()
     }
 
-    /// Like ``catchUp()``, but fails with `diskFull` where that would wait for space on this node's disk.
+    /// Like ``catchUp()``, but throws `diskFull` instead of waiting for space on this node's disk.
     package func catchUpUnlessStalled() async throws(ProposalFailure) {
         try await passReadBarrier()
         guard await waitUntilVisibleOrStalled() else { throw .diskFull }
     }
 
-    /// Returns when queries see everything that this node has applied. With a full disk that may take long.
+    /// Returns when queries see everything that this node has applied. This may take long if the disk is full.
     package func waitUntilVisible() async {
         await withCheckedContinuation { seen in visibility.whenEverythingIsVisible { seen.resume() } }
     }
 
-    /// Like ``waitUntilVisible()``, but returns false where a full disk keeps the changes from being written.
+    /// Like ``waitUntilVisible()``, but returns false if a full disk prevents the changes from being written.
     @discardableResult
     package func waitUntilVisibleOrStalled() async -> Bool {
         await withCheckedContinuation { seen in visibility.whenEverythingIsVisibleOrStalled { seen.resume(returning: $0) } }
@@ -116,7 +116,7 @@ package struct StateHandle: Sendable {
     }
 }
 
-/// Tells when queries see what a log has applied. In a node it is the ``Applier``.
+/// Notifies callers when queries can see what the log has applied. In a node, the ``Applier`` implements it.
 package protocol StateVisibility: Sendable {
     func whenEverythingIsVisible(_ body: @escaping @Sendable () -> Void)
     /// `body` gets false when a full disk keeps the changes from being written.

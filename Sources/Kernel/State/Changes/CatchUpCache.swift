@@ -1,10 +1,12 @@
 internal import Synchronization
 
-/// Keeps what a walk over watched rows has found, so that the later pages of a catch-up need no walk of their own. Safe from any thread.
+/// Caches the result of a scan over watched rows, so that later pages of a catch-up need no scan of their own.
+/// Thread-safe.
 ///
-/// Cached rows need no invalidation: a row that has changed since the walk has a higher index, and a later search finds it there.
+/// Cached rows need no invalidation: a row that has changed since the scan has a higher log index, where a later search
+/// finds it.
 final class CatchUpCache: Sendable {
-    /// What was walked.
+    /// Identifies what was scanned.
     struct Key: Equatable, Sendable {
         let watched: any WatchedResources
         let reach: Set<[UInt8]>?
@@ -15,15 +17,15 @@ final class CatchUpCache: Sendable {
         }
     }
 
-    /// The rows whose last change lay in a part of the log, in the order of the log.
+    /// The rows whose last change falls in a range of log entries, in log order.
     final class Rows: Sendable {
-        let entries: ClosedRange<UInt64>
-        private let places: [(index: UInt64, keyEnd: Int)]
+        let logRange: ClosedRange<UInt64>
+        private let locators: [(index: UInt64, keyEnd: Int)]
         private let keys: [UInt8]
 
-        /// Keeps the oldest rows, up to half of the cache.
-        init(_ sorted: [(index: UInt64, key: [UInt8])], in entries: ClosedRange<UInt64>) {
-            var (places, keys, end): ([(index: UInt64, keyEnd: Int)], [UInt8], UInt64) = ([], [], entries.upperBound)
+        /// Keeps only the oldest rows if they would exceed half of the cache's size.
+        init(_ sorted: [(index: UInt64, key: [UInt8])], in logRange: ClosedRange<UInt64>) {
+            var (places, keys, end): ([(index: UInt64, keyEnd: Int)], [UInt8], UInt64) = ([], [], logRange.upperBound)
             for row in sorted {
                 if let last = places.last, last.index < row.index, 16 * places.count + keys.count > CatchUpCache.byteCountMax / 2 {
                     end = last.index
@@ -32,23 +34,23 @@ final class CatchUpCache: Sendable {
                 keys += row.key
                 places.append((row.index, keys.count))
             }
-            (self.entries, self.places, self.keys) = (entries.lowerBound...end, places, keys)
+            (self.logRange, self.locators, self.keys) = (logRange.lowerBound...end, places, keys)
         }
 
-        fileprivate var byteCount: Int { 16 * places.capacity + keys.capacity }
+        fileprivate var byteCount: Int { 16 * locators.capacity + keys.capacity }
 
-        /// At most `limit` rows, unless the last entry of the log has changed more.
+        /// Returns at most `limit` rows, plus any further rows that the last included log entry changed.
         func rows(in range: ClosedRange<UInt64>, limit: Int) -> [(index: UInt64, key: [UInt8])] {
-            var (low, high) = (0, places.count)
+            var (low, high) = (0, locators.count)
             while low < high {
                 let middle = (low + high) / 2
-                if places[middle].index < range.lowerBound { low = middle + 1 } else { high = middle }
+                if locators[middle].index < range.lowerBound { low = middle + 1 } else { high = middle }
             }
             var rows: [(index: UInt64, key: [UInt8])] = []
-            for place in low..<places.count {
-                let (index, keyEnd) = places[place]
+            for position in low..<locators.count {
+                let (index, keyEnd) = locators[position]
                 guard index <= range.upperBound, rows.count < limit || index == rows.last?.index else { break }
-                rows.append((index, Array(keys[(place == 0 ? 0 : places[place - 1].keyEnd)..<keyEnd])))
+                rows.append((index, Array(keys[(position == 0 ? 0 : locators[position - 1].keyEnd)..<keyEnd])))
             }
             return rows
         }
@@ -61,18 +63,18 @@ final class CatchUpCache: Sendable {
     }
 
     private static let byteCountMax = 64 << 20
-    /// Also bounds the memory of the keys.
+    /// Maximum number of cache entries. This also bounds the memory of their keys.
     private static let countMax = 32
     private static let idleTimeout = Swift.Duration.seconds(30)
 
     private let entries = Mutex<[Entry]>([])
 
-    /// - Returns: The rows of a walk that covered that entry of the log.
+    /// - Returns: The rows of a cached scan that covers the log index, if there is one.
     func rows(for key: Key, from index: UInt64) -> Rows? {
         entries.withLock { entries in
-            guard let place = entries.firstIndex(where: { $0.rows.entries.contains(index) && $0.key == key }) else { return nil }
-            entries[place].usedAt = .now
-            return entries[place].rows
+            guard let position = entries.firstIndex(where: { $0.rows.logRange.contains(index) && $0.key == key }) else { return nil }
+            entries[position].usedAt = .now
+            return entries[position].rows
         }
     }
 

@@ -2,16 +2,17 @@ import ByteCodec
 package import Crypto
 package import Raft
 
-/// How far the cluster is in replacing its certificate authority.
+/// The progress of replacing the cluster's certificate authority (CA).
 ///
-/// No phase ends before every node and every paired cluster has done its part of it, so nobody is ever shown a certificate that it does not trust.
+/// No phase ends until every node and paired cluster has completed it, so nobody is ever shown a certificate that it
+/// does not trust.
 package struct AuthorityRotation: Equatable, Sendable {
     package enum Phase: Equatable, Sendable {
-        /// Both authorities are trusted, and the old one signs. The operator ends this phase, once the clients trust both too.
+        /// Both CAs are trusted, and the old one signs. The operator ends this phase once the clients trust both too.
         case trusting(nextPEM: String, sealedNextKey: [UInt8])
-        /// Both are trusted, and the new one signs: nodes replace their certificates.
+        /// Both CAs are trusted, and the new one signs. Nodes replace their certificates.
         case switching(formerPEM: String)
-        /// Only the new one is trusted: nodes and paired clusters close the connections that the old one authenticated.
+        /// Only the new CA is trusted. Nodes and paired clusters close the connections that the old one authenticated.
         case dropping
     }
 
@@ -25,7 +26,7 @@ package struct AuthorityRotation: Equatable, Sendable {
 }
 
 extension ClusterRecord {
-    /// The authorities that nodes, paired clusters and clients trust: one, or the old one followed by the new one.
+    /// The CA certificates that nodes, paired clusters and clients trust: one, or the old one followed by the new one.
     package var trustedPEM: String {
         switch rotation?.phase {
         case .trusting(let next, _): authorityPEM + next
@@ -36,21 +37,22 @@ extension ClusterRecord {
 }
 
 extension Digest {
-    /// Identifies a bundle of authorities.
+    /// Hashes a bundle of CA certificates, to identify it.
     package init(ofBundle pem: String) { self = SHA256.hash(pem.utf8.span.bytes) }
 }
 
-/// What changes the authorities of this cluster, or those that it trusts for a paired cluster.
+/// Changes this cluster's CAs, or the CAs that it trusts for a paired cluster.
 ///
-/// A command that was decided on an outdated state is refused with ``StoreFailure/expired``.
+/// A command that is based on outdated state is refused with ``StoreFailure/expired``.
 package enum AuthorityCommand: Equatable, Sendable {
-    /// Begins a rotation. The key is sealed under the keys in use.
+    /// Begins a rotation. The new CA's key must be sealed under the current key term.
     case begin(nextPEM: String, sealedNextKey: [UInt8])
-    /// Ends the phase that began at that index. `nextNode` is of the registry whose nodes have all done their part: no node has joined since.
+    /// Ends the phase that began at the given log index. `nextNode` is the registry's next node ID when all nodes had
+    /// completed the phase; it proves that no node has joined since.
     case advance(from: UInt64, nextNode: NodeID)
-    /// A paired cluster has said which bundle it trusts for this cluster.
+    /// Records which bundle a paired cluster trusts for this cluster.
     case confirm(pairedCluster: String, bundle: Digest)
-    /// A paired cluster rotates its own authority.
+    /// Replaces the CAs trusted for a paired cluster that is rotating its own CA.
     case trustPairedCluster(String, authoritiesPEM: String, replacing: Digest)
 }
 
@@ -114,7 +116,7 @@ extension ByteReader {
     mutating func authorityCommand() throws(DecodingFailure) -> AuthorityCommand {
         guard let tag = AuthorityCommandTag(rawValue: try number()) else { throw .unknownValue }
         switch tag {
-        case .begin: return .begin(nextPEM: try certificates(), sealedNextKey: try field(max: Limits.sealedPrivateKeyBytesMax))
+        case .begin: return .begin(nextPEM: try certificates(), sealedNextKey: try field(max: StateLimits.sealedPrivateKeyBytesMax))
         case .advance: return .advance(from: try number(), nextNode: NodeID(try number()))
         case .confirm: return .confirm(pairedCluster: try clusterName(), bundle: try digest())
         case .trustPairedCluster: return .trustPairedCluster(try clusterName(), authoritiesPEM: try certificates(), replacing: try digest())
@@ -125,15 +127,15 @@ extension ByteReader {
         guard let tag = PhaseTag(rawValue: try number()) else { throw .unknownValue }
         let phase: AuthorityRotation.Phase
         switch tag {
-        case .trusting: phase = .trusting(nextPEM: try certificates(), sealedNextKey: try field(max: Limits.sealedPrivateKeyBytesMax))
+        case .trusting: phase = .trusting(nextPEM: try certificates(), sealedNextKey: try field(max: StateLimits.sealedPrivateKeyBytesMax))
         case .switching: phase = .switching(formerPEM: try certificates())
         case .dropping: phase = .dropping
         }
         return AuthorityRotation(
             phase: phase, since: try number(),
-            confirmedBy: try list(max: Int(UInt16.max)) { reader throws(DecodingFailure) in try reader.text(max: Limits.clusterIDBytesMax) })
+            confirmedBy: try list(max: Int(UInt16.max)) { reader throws(DecodingFailure) in try reader.text(max: StateLimits.clusterIDBytesMax) })
     }
 
-    private mutating func clusterName() throws(DecodingFailure) -> String { try text(max: Limits.regionBytesMax) }
-    private mutating func certificates() throws(DecodingFailure) -> String { try text(max: Limits.certificateBytesMax) }
+    private mutating func clusterName() throws(DecodingFailure) -> String { try text(max: StateLimits.regionBytesMax) }
+    private mutating func certificates() throws(DecodingFailure) -> String { try text(max: StateLimits.certificateBytesMax) }
 }

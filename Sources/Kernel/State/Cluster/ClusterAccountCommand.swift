@@ -3,11 +3,12 @@ package import ByteCodec
 package import Crypto
 package import LMDB
 
-/// Names the account whose callers may look at the whole cluster over the API. The mutation's own account plays no part.
+/// Sets the account whose callers may view the whole cluster over the API. The mutation's own account is ignored.
 ///
-/// The row belongs to the cluster and not to the account, so a region that follows this one's accounts does not get it.
+/// The row belongs to the cluster, not to the account, so it is not copied to regions that follow this region's
+/// accounts.
 package struct ClusterAccountCommand: Equatable, Sendable {
-    /// Nil for none.
+    /// Nil unsets the cluster account.
     let account: AccountID?
 
     package init(_ account: AccountID?) { self.account = account }
@@ -28,9 +29,9 @@ extension ClusterAccountCommand: StateCommand {
     package var level: FeatureLevel { .v0_9 }
     package func effects(in schema: Schema) -> CommandEffects { CommandEffects(resource: nil, others: [], rights: .unchanged, commit: .beforeAnswer) }
     package var revocation: Revocation? { account == nil ? .credential : nil }
-    package var claimsPresent: Bool { true }
+    package var requiresConfirmedTime: Bool { true }
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
-    package func protection(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
 
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         let (table, key) = (transition.tables.cluster, StateKeys.clusterAccount)
@@ -45,17 +46,17 @@ extension ClusterAccountCommand: StateCommand {
         return .done
     }
 
-    package func noteActs(of outcome: Outcome, in transition: inout Transition) {}
-    package func record(_ outcome: Outcome, in fields: inout AuditFields) {}
+    package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
+    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }
 
 extension StateKeys {
-    /// A row of the table `cluster`.
+    /// A key in the table `cluster`.
     fileprivate static let clusterAccount = ShortBytes { $0.write(raw: "account".utf8.span.bytes) }
 }
 
 extension StateStore {
-    /// Nil unless the operator has named one.
+    /// Returns the cluster account; nil unless the operator has set one.
     package func clusterAccount() throws -> AccountID? {
         try environment.read { txn in
             guard let row = try open(tables.cluster, key: StateKeys.clusterAccount.span.bytes, in: txn) else { return nil }

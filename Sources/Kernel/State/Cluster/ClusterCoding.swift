@@ -73,8 +73,8 @@ extension ByteReader {
         case .createCluster:
             return .createCluster(
                 CreateCluster(
-                    authorityPEM: try text(max: Limits.certificateBytesMax),
-                    sealedAuthorityKey: try field(max: Limits.sealedPrivateKeyBytesMax), firstNode: try newNode()))
+                    authorityPEM: try text(max: StateLimits.certificateBytesMax),
+                    sealedAuthorityKey: try field(max: StateLimits.sealedPrivateKeyBytesMax), firstNode: try newNode()))
         case .createJoinToken: return .createJoinToken(hash: try digest(), expiresAt: try timestamp())
         case .admitNode: return .admitNode(tokenHash: try digest(), try newNode())
         case .updateNode:
@@ -86,7 +86,7 @@ extension ByteReader {
                     keys: try optional { reader throws(DecodingFailure) in
                         UpdateNode.KeyChange(current: try reader.digest(), next: try reader.digest())
                     },
-                    version: try optionalText(max: Limits.nodeVersionBytesMax)))
+                    version: try optionalText(max: StateLimits.nodeVersionBytesMax)))
         case .removeNode: return .removeNode(NodeID(try number()))
         case .refoundBySurvivor: return .refound(by: .survivor(NodeID(try number())))
         case .refoundByNewcomer: return .refound(by: .newcomer(try newNode()))
@@ -96,8 +96,8 @@ extension ByteReader {
 
     mutating func newNode() throws(DecodingFailure) -> NewNode {
         NewNode(
-            name: try optionalText(max: Limits.nodeNameBytesMax), peerAddress: try nodeAddress(), apiAddress: try nodeAddress(),
-            publicKey: try digest(), version: try text(max: Limits.nodeVersionBytesMax))
+            name: try optionalText(max: StateLimits.nodeNameBytesMax), peerAddress: try nodeAddress(), apiAddress: try nodeAddress(),
+            publicKey: try digest(), version: try text(max: StateLimits.nodeVersionBytesMax))
     }
 }
 

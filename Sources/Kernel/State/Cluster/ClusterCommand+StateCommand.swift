@@ -6,7 +6,7 @@ internal import Encodings
 internal import Raft
 
 extension Command {
-    /// The mutation's account plays no part.
+    /// The mutation's account is ignored.
     package static func cluster(_ command: ClusterCommand) -> Command { Command(command) }
 }
 
@@ -43,28 +43,28 @@ extension ClusterCommand: StateCommand {
         }
     }
 
-    package var claimsPresent: Bool { true }
+    package var requiresConfirmedTime: Bool { true }
 
-    /// The key of an authority is sealed too, but `apply` takes it only under the keys in use.
+    /// Reports no keys. A CA's key is sealed too, but `apply` accepts it only under the current key term.
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
 
-    package func protection(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
 
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
 
-    package func noteActs(of outcome: Outcome, in transition: inout Transition) {
+    package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
         switch self {
         case .admitNode(_, let new):
-            if case .node(let id) = outcome { transition.note("NodeJoined", ["node": "\(id)", "address": "\(new.peerAddress)"]) }
-        case .updateNode(let news):
-            transition.note(
-                news.keys == nil ? "NodeUpdated" : "NodeKeyChanged",
-                ["node": "\(news.id)", "address": news.peerAddress?.description, "version": news.version])
+            if case .node(let id) = outcome { transition.recordSystemEvent("NodeJoined", ["node": "\(id)", "address": "\(new.peerAddress)"]) }
+        case .updateNode(let update):
+            transition.recordSystemEvent(
+                update.keys == nil ? "NodeUpdated" : "NodeKeyChanged",
+                ["node": "\(update.id)", "address": update.peerAddress?.description, "version": update.version])
         case .refound(let founder):
-            if case .node(let id) = outcome { transition.note(founder.isNewcomer ? "ClusterRestored" : "ClusterRecovered", ["node": "\(id)"]) }
+            if case .node(let id) = outcome { transition.recordSystemEvent(founder.isNewcomer ? "ClusterRestored" : "ClusterRecovered", ["node": "\(id)"]) }
         case .createCluster, .createJoinToken, .removeNode, .authority: break
         }
     }
 
-    package func record(_ outcome: Outcome, in fields: inout AuditFields) {}
+    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }

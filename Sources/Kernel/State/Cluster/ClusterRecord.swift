@@ -44,9 +44,9 @@ extension ClusterRecord {
             let format = try reader.number(UInt8.self)
             guard format == Self.format || format == Self.rotatingFormat else { throw .unknownValue }
             return ClusterRecord(
-                region: try reader.text(max: Limits.regionBytesMax), createdAt: try reader.timestamp(),
-                authorityPEM: try reader.text(max: Limits.certificateBytesMax),
-                sealedAuthorityKey: try reader.field(max: Limits.sealedPrivateKeyBytesMax), nextNodeID: NodeID(try reader.number()),
+                region: try reader.text(max: StateLimits.regionBytesMax), createdAt: try reader.timestamp(),
+                authorityPEM: try reader.text(max: StateLimits.certificateBytesMax),
+                sealedAuthorityKey: try reader.field(max: StateLimits.sealedPrivateKeyBytesMax), nextNodeID: NodeID(try reader.number()),
                 generation: try reader.number(), rotation: format == Self.rotatingFormat ? try reader.authorityRotation() : nil)
         }
     }
@@ -68,7 +68,7 @@ struct JoinTokenRecord: Equatable, Sendable {
     var use: Use?
 
     /// When the row may be forgotten. Kept for a while behind the end, for a joiner whose answer was lost, and to tell it why not.
-    var forgottenAt: Timestamp { expiresAt.adding(milliseconds: Limits.joinTokenRetentionMilliseconds) }
+    var forgottenAt: Timestamp { expiresAt.adding(milliseconds: StateLimits.joinTokenRetentionMilliseconds) }
 
     func encode() -> [UInt8] {
         var writer = [UInt8](capacity: 64)

@@ -62,11 +62,11 @@ extension NodeRecord {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
             return NodeRecord(
-                id: NodeID(try reader.number()), name: try reader.optionalText(max: Limits.nodeNameBytesMax),
+                id: NodeID(try reader.number()), name: try reader.optionalText(max: StateLimits.nodeNameBytesMax),
                 peerAddress: try reader.nodeAddress(), apiAddress: try reader.nodeAddress(),
                 publicKeys: try reader.list(max: Self.publicKeysMax) { reader throws(DecodingFailure) in try reader.digest() },
                 addedAt: try reader.timestamp(), state: try reader.flag() ? .removed(at: try reader.timestamp()) : .active,
-                version: try reader.text(max: Limits.nodeVersionBytesMax))
+                version: try reader.text(max: StateLimits.nodeVersionBytesMax))
         }
     }
 }

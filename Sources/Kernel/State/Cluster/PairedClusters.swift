@@ -1,22 +1,22 @@
 package import Crypto
 package import LMDB
 
-/// Another cluster that trusts this one's certificate authority, and whose own is trusted here.
+/// Another cluster with which this one has mutual CA trust.
 package struct PairedCluster: Equatable, Sendable {
     package let name: String
     package let clusterID: String
-    /// Whether the operator holds back what this cluster has to tell it.
+    /// Whether the operator has paused deliveries to that cluster.
     package let isPaused: Bool
 
     package init(name: String, clusterID: String, isPaused: Bool) { (self.name, self.clusterID, self.isPaused) = (name, clusterID, isPaused) }
 }
 
-/// The observer that keeps the records of paired clusters. A schema without one has no such clusters.
+/// The observer that keeps the records of paired clusters. A schema without this observer has no paired clusters.
 package protocol PairedClusters: StateObserver {
-    /// By name.
+    /// Returns all paired clusters, sorted by name.
     func all(in store: StateStore, _ txn: borrowing some Transaction & ~Copyable) throws -> [PairedCluster]
 
-    /// - Throws: ``StoreFailure`` if none of that name is paired.
+    /// - Throws: ``StoreFailure`` if no paired cluster has that name.
     func clusterID(of name: String, in transition: Transition, _ txn: borrowing WriteTransaction) throws -> String
 
     /// Applies ``AuthorityCommand/trustPairedCluster(_:authoritiesPEM:replacing:)``.
@@ -37,9 +37,10 @@ extension StateStore {
         return try paired.all(in: self, txn)
     }
 
-    /// The names of the paired clusters that get their accounts from this one, and are not known to have that level.
+    /// Returns the names of the paired clusters that get their accounts from this one and are not known to have reached
+    /// `level`.
     package func followers(below level: FeatureLevel) throws -> [String] { try schema.pairedClusters?.followers(below: level, in: self) ?? [] }
 
-    /// The name of the paired cluster in which an account has to be changed, if that is why a command was refused.
+    /// If a command was refused because the account must be changed in a paired cluster, returns that cluster's name.
     package func accountHome(namedBy failure: StoreFailure) -> String? { schema.pairedClusters?.accountHome(namedBy: failure) }
 }

@@ -1,14 +1,14 @@
 import ByteCodec
 package import Crypto
 
-/// Whose word is taken for who a pod is: the key set of a Kubernetes cluster, for the tokens of one service account.
+/// Defines which pods may join: those with a token of one service account, signed by a Kubernetes cluster's key set.
 package struct PodTrust: Codable, Equatable, Sendable {
     /// The URL that the tokens name as their issuer.
     package var issuer: String
     package var audience: String
     /// `system:serviceaccount:NAMESPACE:NAME`.
     package var subject: String
-    /// The issuer's public keys, as JSON (RFC 7517). Empty, from level `v0_9` on, if nodes fetch them.
+    /// The issuer's public keys, as JSON (RFC 7517). Empty if nodes fetch them, which needs level `v0_9`.
     package var keySet: String
 
     package init(issuer: String, audience: String, subject: String, keySet: String) {
@@ -20,11 +20,12 @@ package struct PodTrust: Codable, Equatable, Sendable {
 
     package var usesFetchedKeys: Bool { keySet.isEmpty }
 
-    /// Tells it from another one.
+    /// A hash that identifies this trust configuration.
     package var digest: Digest { SHA256.hash(encode().span.bytes) }
 
-    /// Whether nodes can read it again. What is longer must not get into the log.
-    package var isReadable: Bool { (try? PodTrust(decoding: encode().span.bytes)) == self }
+    /// Whether the value survives encoding and decoding. A value with overlong fields does not, and must stay out of
+    /// the log.
+    package var isDecodable: Bool { (try? PodTrust(decoding: encode().span.bytes)) == self }
 }
 
 extension PodTrust {
@@ -47,7 +48,7 @@ extension PodTrust {
 
 extension ByteReader {
     fileprivate mutating func podTrust() throws(DecodingFailure) -> PodTrust {
-        func claim() throws(DecodingFailure) -> String { try text(max: Limits.podClaimBytesMax) }
-        return PodTrust(issuer: try claim(), audience: try claim(), subject: try claim(), keySet: try text(max: Limits.podKeySetBytesMax))
+        func claim() throws(DecodingFailure) -> String { try text(max: StateLimits.podClaimBytesMax) }
+        return PodTrust(issuer: try claim(), audience: try claim(), subject: try claim(), keySet: try text(max: StateLimits.podKeySetBytesMax))
     }
 }

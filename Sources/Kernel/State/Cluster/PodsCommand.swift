@@ -4,21 +4,23 @@ package import Crypto
 package import LMDB
 package import Raft
 
-/// Pods of Kubernetes join by tokens that the cluster has not made.
+/// Lets Kubernetes pods join with tokens that Kubernetes, not this cluster, has issued.
 package enum PodsCommand: Equatable, Sendable {
-    /// By whose tokens they join from now on; nil for nobody's.
+    /// Sets which tokens pods may join with; nil allows none.
     case trust(PodTrust?)
-    /// Lets a pod join, in the place of the lost node that had its name. The answer is its id; the same key gets the same answer again.
+    /// Admits a pod, replacing the lost node that had its name. The outcome is its node ID; a retry with the same key
+    /// gets the same ID.
     case admit(AdmitPod)
 }
 
-/// A pod that has shown its token. Its name is the first label of its address, which no other active node's may begin with.
+/// A pod whose token has been verified. Its name is the first label of its address, and must be unique among the active
+/// nodes.
 package struct AdmitPod: Equatable, Sendable {
-    /// Its ``NewNode/name`` is `NAME/UID`, by which the pod is known again: each joins once.
+    /// The node to add. Its ``NewNode/name`` is `NAME/UID`, which identifies the pod so that it can join only once.
     package var node: NewNode
-    /// ``PodTrust/digest`` of what the token was checked by.
+    /// The ``PodTrust/digest`` of the configuration that the token was verified against.
     package var trust: Digest
-    /// The node that had the name and does not answer any more.
+    /// The unreachable node that had the same name, and that this pod replaces.
     package var lost: NodeID?
 
     package init(node: NewNode, trust: Digest, lost: NodeID? = nil) {
@@ -29,7 +31,7 @@ package struct AdmitPod: Equatable, Sendable {
 }
 
 extension Command {
-    /// The mutation's account plays no part.
+    /// The mutation's account is ignored.
     package static func pods(_ command: PodsCommand) -> Command { Command(command) }
 }
 
@@ -59,22 +61,22 @@ extension PodsCommand: StateCommand {
         }
     }
 
-    package var claimsPresent: Bool { true }
+    package var requiresConfirmedTime: Bool { true }
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
-    package func protection(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
 
-    package func noteActs(of outcome: Outcome, in transition: inout Transition) {
+    package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
         switch self {
         case .trust: break
         case .admit(let pod):
             if case .node(let id) = outcome {
-                transition.note("NodeJoined", ["node": "\(id)", "pod": pod.node.name, "replaces": pod.lost?.description])
+                transition.recordSystemEvent("NodeJoined", ["node": "\(id)", "pod": pod.node.name, "replaces": pod.lost?.description])
             }
         }
     }
 
-    package func record(_ outcome: Outcome, in fields: inout AuditFields) {}
+    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }
 
 // MARK: Coding
@@ -106,7 +108,7 @@ extension ByteReader {
         switch tag {
         case .trust:
             guard try flag() else { return .trust(nil) }
-            let trust = try field(max: Limits.podTrustBytesMax)
+            let trust = try field(max: StateLimits.podTrustBytesMax)
             return .trust(try PodTrust(decoding: trust.span.bytes))
         case .admit:
             let (node, trust) = (try newNode(), try digest())

@@ -4,16 +4,17 @@ import Keyring
 internal import LMDB
 import Raft
 
-/// The phases of an ``AuthorityRotation``, here and in paired clusters.
+/// Applies the phases of an ``AuthorityRotation``, for this cluster and for paired clusters.
 extension Transition {
     mutating func execute(_ command: AuthorityCommand, in txn: inout WriteTransaction) throws -> Outcome {
         var record = try cluster(in: txn)
         switch command {
         case .begin(let next, let key):
-            // A key rotation may have swept this row already, and would not come back for a key under older keys.
+            // A key rotation may already have swept this row, and would not revisit it to reseal a CA key from an older
+            // key term.
             guard record.rotation == nil, Keyring.term(ofRecord: key.span.bytes) == position.keyTerm else { throw StoreFailure.expired }
             record.rotation = AuthorityRotation(phase: .trusting(nextPEM: next, sealedNextKey: key), since: index)
-            note("NewAuthorityTrusted")
+            recordSystemEvent("NewAuthorityTrusted")
         case .advance(let since, let nextNode):
             guard let rotation = record.rotation, rotation.since == since, record.nextNodeID == nextNode,
                 try store.pairedClusters(in: txn).allSatisfy(rotation.isConfirmed)
@@ -38,22 +39,23 @@ extension Transition {
         case .trusting(let next, let key):
             record.rotation = AuthorityRotation(phase: .switching(formerPEM: record.authorityPEM), since: index, confirmedBy: rotation.confirmedBy)
             (record.authorityPEM, record.sealedAuthorityKey) = (next, key)
-            // They pin the old authority, and an old snapshot has what it takes to use one, or to catch its holder.
+            // Unused tokens pin the old CA, and an old snapshot contains enough to use such a token or to deceive its
+            // holder.
             try revokeUnusedTokens(in: &txn)
-            note("NewAuthorityInUse")
+            recordSystemEvent("NewAuthorityInUse")
         case .switching: record.rotation = AuthorityRotation(phase: .dropping, since: index)
         case .dropping:
             record.rotation = nil
-            note("OldAuthorityDropped")
+            recordSystemEvent("OldAuthorityDropped")
         }
     }
 
-    /// Those for joining, and those of capabilities.
+    /// Revokes unused join tokens, and tells capabilities to revoke their own unused tokens.
     mutating func revokeUnusedTokens(in txn: inout WriteTransaction) throws {
         for token in try store.joinTokens(in: txn) where token.record.use == nil {
             try delete(tables.joinTokens, key: token.key.span.bytes, in: &txn)
         }
-        try announce(.unusedTokensRevoked, in: &txn)
+        try notifyObservers(.unusedTokensRevoked, in: &txn)
     }
 
     private func pairedClusters() throws(StoreFailure) -> any PairedClusters {
@@ -63,7 +65,7 @@ extension Transition {
 }
 
 extension ClusterRecord {
-    /// Seals the key of each authority under the keys of that term.
+    /// Reseals the private key of each CA under the given key term.
     mutating func resealKeys(by keyring: Keyring, term: UInt32) throws {
         let (table, key) = Self.authorityKeyPlace
         sealedAuthorityKey = try keyring.resealRecord(sealedAuthorityKey, table: table, key: key, term: term)

@@ -32,7 +32,7 @@ extension Transition {
         guard try store.joinToken(hash, in: txn) == nil else { throw StoreFailure.cluster(.joinTokenAlreadyExists) }
         let tokens = try store.joinTokens(in: txn)
         let forgotten = tokens.filter { $0.record.forgottenAt <= mutation.at }
-        guard tokens.count - forgotten.count < Limits.joinTokensMax else { throw StoreFailure.cluster(.tooManyJoinTokens) }
+        guard tokens.count - forgotten.count < StateLimits.joinTokensMax else { throw StoreFailure.cluster(.tooManyJoinTokens) }
         for token in forgotten { try delete(tables.joinTokens, key: token.key.span.bytes, in: &txn) }
         let record = JoinTokenRecord(createdAt: mutation.at, expiresAt: expiresAt)
         try seal(tables.joinTokens, key: hash.bytes.span.bytes, plaintext: record.encode().span.bytes, in: &txn)
@@ -109,11 +109,11 @@ extension Transition {
         case .survivor(let id): guard try store.node(id, in: txn) != nil else { throw StoreFailure.cluster(.nodeNotFound(id)) }
         case .newcomer(let node):
             try checkUnused(node.publicKey, in: txn)
-            try announce(.restored, in: &txn)
+            try notifyObservers(.restored, in: &txn)
         }
         for token in try store.joinTokens(in: txn) { try delete(tables.joinTokens, key: token.key.span.bytes, in: &txn) }
         if try store.podTrust(in: txn) != nil { _ = try execute(.trust(nil), in: &txn) }
-        try announce(.refounded(isRestored: founder.isNewcomer), in: &txn)
+        try notifyObservers(.refounded(isRestored: founder.isNewcomer), in: &txn)
         for var node in try store.nodes(in: txn) {
             let stays = founder == .survivor(node.id)
             guard stays != (node.state == .active) else { continue }

@@ -3,7 +3,7 @@ import Encodings
 import LMDB
 import Raft
 
-/// Pods join by tokens that the cluster has not made; see ``PodTrust``.
+/// Applies the commands that let pods join with Kubernetes tokens; see ``PodTrust``.
 extension Transition {
     mutating func execute(_ command: PodsCommand, in txn: inout WriteTransaction) throws -> Outcome {
         switch command {
@@ -25,15 +25,16 @@ extension Transition {
     private mutating func admitPod(_ command: AdmitPod, in txn: inout WriteTransaction) throws -> Outcome {
         guard try store.podTrust(in: txn)?.digest == command.trust else { throw StoreFailure.cluster(.podNotTrusted) }
         let (pod, nodes) = (command.node, try store.nodes(in: txn))
-        let namesakes = nodes.filter { $0.state == .active && $0.peerAddress.firstLabel == pod.peerAddress.firstLabel }
-        // Its answer was lost. Kubernetes may have made the pod anew since, with the same volume.
-        if let known = namesakes.first(where: { $0.publicKeys.contains(pod.publicKey) }) { return .node(known.id) }
+        let sameNameNodes = nodes.filter { $0.state == .active && $0.peerAddress.firstLabel == pod.peerAddress.firstLabel }
+        // A known key means a retry after a lost response. Kubernetes may have recreated the pod since, with the same
+        // volume.
+        if let known = sameNameNodes.first(where: { $0.publicKeys.contains(pod.publicKey) }) { return .node(known.id) }
         try checkUnused(pod.publicKey, in: txn)
-        // Somebody else has its token.
+        // The same pod with a different key means that someone else has its token.
         if let known = nodes.first(where: { $0.name == pod.name }) { throw StoreFailure.cluster(.podJoinedBefore(known.id)) }
         // A refusal must come before the first change.
-        if let other = namesakes.first(where: { $0.id != command.lost }) { throw StoreFailure.cluster(.podNameTaken(other.id)) }
-        for var former in namesakes {
+        if let other = sameNameNodes.first(where: { $0.id != command.lost }) { throw StoreFailure.cluster(.podNameTaken(other.id)) }
+        for var former in sameNameNodes {
             former.state = .removed(at: mutation.at)
             try save(former, in: try cluster(in: txn), in: &txn)
         }

@@ -1,7 +1,8 @@
 public import ByteCodec
 package import Crypto
 
-/// The small values of which commands, outcomes and rows are made. Every write comes here from other modules, which cannot specialise.
+/// Encodes the basic values that make up commands, outcomes and rows. They are specialised here because every write
+/// calls them from other modules, which cannot specialise them.
 extension ByteWriter {
     @specialized(where Self == [UInt8])
     @specialized(where Self == ShortBytes)
@@ -39,9 +40,9 @@ extension ByteReader {
         return Timestamp(millisecondsSince1970: milliseconds)
     }
 
-    /// A case that is one byte.
+    /// Reads an enum case that is encoded as one byte.
     @inlinable
-    public mutating func choice<Choice: RawRepresentable<UInt8>>() throws(DecodingFailure) -> Choice {
+    public mutating func enumCase<Choice: RawRepresentable<UInt8>>() throws(DecodingFailure) -> Choice {
         guard let choice = Choice(rawValue: try number()) else { throw .unknownValue }
         return choice
     }
@@ -53,10 +54,10 @@ extension ByteReader {
         return account
     }
 
-    package mutating func tagKey() throws(DecodingFailure) -> TagKey { TagKey(try text(max: Limits.tagKeyBytesMax)) }
+    package mutating func tagKey() throws(DecodingFailure) -> TagKey { TagKey(try text(max: StateLimits.tagKeyBytesMax)) }
 
     package mutating func tag() throws(DecodingFailure) -> Tag {
-        Tag(key: try tagKey(), value: try text(max: Limits.tagValueBytesMax))
+        Tag(key: try tagKey(), value: try text(max: StateLimits.tagValueBytesMax))
     }
 
     package mutating func optionalText(max: Int) throws(DecodingFailure) -> String? {

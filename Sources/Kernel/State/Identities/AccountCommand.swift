@@ -3,10 +3,10 @@ package import ByteCodec
 package import Crypto
 package import LMDB
 
-/// What changes the mutation's account: that it is there, the keys of its root, and its identities.
+/// Changes the mutation's account: creates it, or changes its root access keys or its identities.
 package enum AccountCommand: Equatable, Sendable {
     case create
-    /// Makes or replaces an access key of the root.
+    /// Creates or replaces an access key of the account's root.
     case putAccessKey(PutAccessKey)
     case changeIdentities(ChangeIdentities)
 }
@@ -20,7 +20,7 @@ extension Command {
 package struct PutAccessKey: Equatable, Sendable {
     /// The access key id.
     package var id: String
-    /// The secret half, wrapped by the keyring for this id and account.
+    /// The secret access key, wrapped by the keyring for this ID and account.
     package var wrappedSecret: [UInt8]
     package var isActive: Bool
 
@@ -46,7 +46,7 @@ extension AccountCommand: StateCommand {
         case .putAccessKey: self = .putAccessKey(try reader.putAccessKey())
         case .changeIdentities:
             let basis = try reader.accessBasis()
-            let rows = try reader.list(max: Limits.identityRowsPerChangeMax) { reader throws(DecodingFailure) in try reader.identityRow() }
+            let rows = try reader.list(max: StateLimits.identityRowsPerChangeMax) { reader throws(DecodingFailure) in try reader.identityRow() }
             self = .changeIdentities(ChangeIdentities(basis: basis, rows: rows))
         case nil: throw .unknownValue
         }
@@ -87,7 +87,7 @@ extension AccountCommand: StateCommand {
         }
     }
 
-    package var claimsPresent: Bool { true }
+    package var requiresConfirmedTime: Bool { true }
 
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] {
         switch self {
@@ -98,7 +98,7 @@ extension AccountCommand: StateCommand {
         }
     }
 
-    package func protection(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
 
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         switch self {
@@ -108,8 +108,8 @@ extension AccountCommand: StateCommand {
         }
     }
 
-    package func noteActs(of outcome: Outcome, in transition: inout Transition) {}
-    package func record(_ outcome: Outcome, in fields: inout AuditFields) {}
+    package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
+    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }
 
 extension ByteWriter {
@@ -128,11 +128,11 @@ extension ByteWriter {
 extension ByteReader {
     package mutating func putAccessKey() throws(DecodingFailure) -> PutAccessKey {
         PutAccessKey(
-            id: try text(max: Limits.accessKeyIDBytesMax), wrappedSecret: try field(max: Limits.wrappedCredentialBytesMax), isActive: try flag())
+            id: try text(max: StateLimits.accessKeyIDBytesMax), wrappedSecret: try field(max: StateLimits.wrappedCredentialBytesMax), isActive: try flag())
     }
 
     package mutating func identityRow() throws(DecodingFailure) -> ChangeIdentities.Row {
         ChangeIdentities.Row(
-            key: try field(max: Limits.identityKeyBytesMax), content: try optional { reader throws(DecodingFailure) in try reader.field() })
+            key: try field(max: StateLimits.identityKeyBytesMax), content: try optional { reader throws(DecodingFailure) in try reader.field() })
     }
 }

@@ -1,26 +1,27 @@
 import Synchronization
 
-/// Which rows of each account this node has written lately, so that whoever caches an account reads only those again.
+/// Tracks which rows of each account this node has written recently, so that a cache of the account reloads only those.
 ///
-/// In memory, and no part of the replicated state. It names rows and holds no contents, so naming one too many does no harm: that happens when a
-/// transaction is not committed yet, or is applied twice. Where the journal has a gap (after a start, a snapshot, a rotation of the cluster's keys,
-/// or very many changes) it says so, and the reader loads the whole account.
+/// The journal is in memory, not part of the replicated state. It holds only row names, so an extra name is harmless;
+/// that happens when a transaction is not committed yet, or is applied twice. If the journal has a gap (after a start,
+/// a snapshot, a rotation of the cluster's keys, or very many changes), it reports that, and the reader loads the whole
+/// account.
 ///
-/// Written by the apply thread; safe from any thread.
+/// Written by the apply thread; thread-safe.
 package final class AccountJournal: Sendable {
-    /// Most rows that are remembered of one account; when there are more, the older half is dropped.
+    /// Maximum rows remembered per account. Beyond it, the older half is dropped.
     static let rowCountMax = 4_096
 
-    /// Names a row of the table `identities`. Capabilities name their rows by types of their own.
+    /// Identifies a row of the table `identities`. Capabilities identify their rows with types of their own.
     struct IdentityRow: Hashable, Sendable {
         let key: [UInt8]
     }
 
-    /// How many entries of the log were refused because the account had changed since they were proposed.
+    /// Counts the log entries that were refused because the account had changed since they were proposed.
     package struct Conflicts: Equatable, Sendable {
-        /// Changes of the account itself.
+        /// Refused changes of the account itself.
         package var changeCount = 0
-        /// Writes of its resources.
+        /// Refused writes to the account's resources.
         package var writeCount = 0
 
         package init() {}
@@ -36,8 +37,9 @@ package final class AccountJournal: Sendable {
 
     private let accounts = Mutex<[AccountID: History]>([:])
 
-    /// The entry at `index` writes or deletes a row. ``noteRevision(_:after:of:)`` follows.
-    package func note(_ row: some Hashable & Sendable, of account: AccountID, at index: UInt64) {
+    /// Records that the log entry at `index` writes or deletes a row. A call of ``recordRevision(_:after:of:)`` must
+    /// follow.
+    package func recordChange(_ row: some Hashable & Sendable, of account: AccountID, at index: UInt64) {
         update(account) { history in
             history.rows.append((index, row))
             guard history.rows.count > Self.rowCountMax else { return }
@@ -47,15 +49,16 @@ package final class AccountJournal: Sendable {
         }
     }
 
-    func noteRevision(_ revision: UInt64, after previous: UInt64, of account: AccountID) {
+    func recordRevision(_ revision: UInt64, after previous: UInt64, of account: AccountID) {
         update(account) { history in
-            // The account got that revision without the journal.
+            // The journal missed the previous revision, so it has a gap up to there.
             if previous > history.newest { history.oldest = max(history.oldest, previous) }
             history.newest = max(history.newest, revision)
         }
     }
 
-    /// At least those rows of one type that differ between two revisions; nil if the journal does not know.
+    /// Returns a superset of the rows of one type that differ between two revisions; nil if the journal does not cover
+    /// that range.
     package func rows<Row: Hashable & Sendable>(_: Row.Type, of account: AccountID, after old: UInt64, through new: UInt64) -> Set<Row>? {
         guard old != new else { return [] }
         return accounts.withLock { accounts -> Set<Row>? in
@@ -64,13 +67,13 @@ package final class AccountJournal: Sendable {
         }
     }
 
-    func noteConflict(in account: AccountID, isAccountChange: Bool) {
+    func recordConflict(in account: AccountID, isAccountChange: Bool) {
         update(account) { history in
             if isAccountChange { history.conflicts.changeCount += 1 } else { history.conflicts.writeCount += 1 }
         }
     }
 
-    /// Since this node started, whichever node had proposed them.
+    /// Returns the account's conflicts since this node started, regardless of which node proposed the entries.
     package func conflicts(in account: AccountID) -> Conflicts { accounts.withLock { $0[account]?.conflicts ?? Conflicts() } }
 
     private func update(_ account: AccountID, _ change: (inout History) -> Void) {

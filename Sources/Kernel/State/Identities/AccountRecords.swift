@@ -1,6 +1,6 @@
 package import ByteCodec
 
-/// An access key as it is stored: the secret half stays wrapped.
+/// An access key as it is stored, with its secret still wrapped.
 package struct StoredAccessKey: Equatable, Sendable {
     package var id: String
     package var account: AccountID
@@ -27,8 +27,8 @@ extension StoredAccessKey {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
             return StoredAccessKey(
-                id: try reader.text(max: Limits.accessKeyIDBytesMax), account: try reader.account(),
-                wrappedSecret: try reader.field(max: Limits.wrappedCredentialBytesMax), isActive: try reader.flag(),
+                id: try reader.text(max: StateLimits.accessKeyIDBytesMax), account: try reader.account(),
+                wrappedSecret: try reader.field(max: StateLimits.wrappedCredentialBytesMax), isActive: try reader.flag(),
                 createdAt: try reader.timestamp())
         }
     }

@@ -1,12 +1,12 @@
 package import Crypto
 
-/// Changes what is known of the users, groups, roles and policies of the mutation's account.
+/// Changes the users, groups, roles and policies of the mutation's account.
 ///
-/// The rules of IAM are not the state machine's: whoever proposes this has read the account, decided, and says which rows come of it. They are
-/// written only if nobody has changed the account meanwhile. So a rule may look at as much of the account as it needs, and can be mended
-/// without a new level.
+/// The state machine does not implement IAM's rules: the proposer reads the account, applies the rules and lists the
+/// resulting rows. The rows are written only if the account has not changed meanwhile. A rule can therefore read as
+/// much of the account as it needs, and can be fixed without a new feature level.
 package struct ChangeIdentities: Equatable, Sendable {
-    /// A row of the account; nil takes it away.
+    /// A row of the account. A nil `content` deletes the row.
     package struct Row: Equatable, Sendable {
         package var key: [UInt8]
         package var content: [UInt8]?
@@ -16,14 +16,14 @@ package struct ChangeIdentities: Equatable, Sendable {
             self.content = content
         }
 
-        /// An entry of the log takes 256 KiB, here and in a region that shares the account.
+        /// Whether the row fits in a log entry, which holds 256 KiB both here and in regions that share the account.
         package var fitsEntry: Bool { key.count + (content?.count ?? 0) <= 255 << 10 }
     }
 
-    /// The account as the proposer knew it.
+    /// The account's revision as the proposer read it.
     package var basis: AccessBasis
     package var rows: [Row]
-    /// What the proposer tells its own node. It is not in the log.
+    /// A hint from the proposer to its own node. It is not written to the log.
     package var revocation: Revocation?
 
     package init(basis: AccessBasis, rows: [Row], revocation: Revocation? = nil) {
@@ -32,16 +32,20 @@ package struct ChangeIdentities: Equatable, Sendable {
         self.revocation = revocation
     }
 
-    /// The first byte of the keys of rows that tell when something was last used.
+    /// The first key byte of the rows that record last-used times.
     private static let lastUseKind: UInt8 = 8
 
-    /// Whether the row of that key is the same in all regions that share the account. Each notes its own uses.
+    /// Whether the row is the same in all regions that share the account. Last-used rows are not, since each region
+    /// records its own.
     package static func isShared(_ key: [UInt8]) -> Bool { key.first != lastUseKind }
 }
 
-/// What somebody knew when deciding who may do what in an account. It does not hold any more when the account has another revision: the
-/// position of the last change of its identities, of its root's keys, of the keys that it encrypts under, or of the account itself. Before release
-/// 0.5, changes of the policy or the tags of any of its resources count, too.
+/// The account revision that an authorization decision was based on. The decision is stale once the account has another
+/// revision.
+///
+/// The revision is the log index of the last change of the account itself, its identities, its root's access keys, or
+/// the keys that it encrypts under. Before release 0.5, changes of the policy or tags of any of its resources count
+/// too.
 package struct AccessBasis: Hashable, Sendable {
     package var account: AccountID
     package var revision: UInt64
@@ -52,16 +56,16 @@ package struct AccessBasis: Hashable, Sendable {
     }
 }
 
-/// By what a caller was allowed to write: `apply` refuses the write if any of it does not hold any more.
+/// The preconditions under which a write was authorized. `apply` refuses the write if any of them no longer holds.
 package struct Permit: Hashable, Sendable {
-    /// Of the caller, and of others that had a say.
+    /// The revisions of the caller's account, and of other accounts that took part in the decision.
     package var accounts: [AccessBasis]
-    /// The fingerprint of what policies were told about the resource that is written, so that changes of other resources hold nobody up. Nil
-    /// for a resource that is yet to be made, and before release 0.5.
-    package var protection: Digest?
+    /// A fingerprint of what policy evaluation saw of the written resource, so that changes of other resources cause no
+    /// conflict. Nil for a resource that does not exist yet, and before release 0.5.
+    package var resourceFingerprint: Digest?
 
-    package init(accounts: [AccessBasis], protection: Digest? = nil) {
+    package init(accounts: [AccessBasis], resourceFingerprint: Digest? = nil) {
         self.accounts = accounts
-        self.protection = protection
+        self.resourceFingerprint = resourceFingerprint
     }
 }

@@ -4,10 +4,10 @@ package import LMDB
 
 /// Queries for accounts and the access keys of their roots.
 extension StateStore {
-    /// An access key by its id, in whatever account.
+    /// Looks up an access key by its ID, in any account.
     package func accessKey(_ id: String) throws -> StoredAccessKey? {
-        // LMDB has no empty keys; the length keeps a hostile id from its error.
-        guard (1...Limits.accessKeyIDBytesMax).contains(id.utf8.count) else { return nil }
+        // LMDB rejects empty and oversized keys; the length check keeps a hostile ID from causing that error.
+        guard (1...StateLimits.accessKeyIDBytesMax).contains(id.utf8.count) else { return nil }
         return try environment.read { txn in try accessKey(id, in: txn) }
     }
 
@@ -24,7 +24,7 @@ extension StateStore {
         }
     }
 
-    /// Every account, ascending.
+    /// Returns all accounts in ascending order.
     package func accounts() throws -> [AccountID] {
         try environment.read { txn in
             var accounts: [AccountID] = []

@@ -3,25 +3,25 @@ import Keyring
 package import LMDB
 
 extension StateStore {
-    /// The identities of an account, as they changed after a revision.
+    /// An account's identity rows, with the contents of those that changed after a revision.
     package struct IdentityRows: Sendable {
         /// See ``AccessBasis``.
         package var revision: UInt64
-        /// The state that showed them: everything applied up to here is in them.
+        /// The applied index of the state that was read; the rows reflect every entry up to it.
         package var appliedIndex: UInt64
         /// Rows that are new or were written again.
         package var changed: [(key: [UInt8], content: [UInt8])] = []
-        /// The keys of all rows: those that are not among them are gone.
+        /// The keys of all current rows. A row that is not listed has been deleted.
         package var keys: Set<[UInt8]> = []
     }
 
-    /// - Parameter revision: 0 for all of them.
+    /// - Parameter revision: Only rows written after it are returned with their content. Pass 0 for all rows.
     /// - Returns: Nil if there is no such account.
     package func identities(of account: AccountID, after revision: UInt64) throws -> IdentityRows? {
         try environment.read { txn in
-            guard let newest = try accessRevision(of: account, in: txn) else { return nil }
-            var rows = IdentityRows(revision: newest, appliedIndex: try position(in: txn).appliedIndex)
-            guard newest != revision else { return rows }
+            guard let latestRevision = try accessRevision(of: account, in: txn) else { return nil }
+            var rows = IdentityRows(revision: latestRevision, appliedIndex: try position(in: txn).appliedIndex)
+            guard latestRevision != revision else { return rows }
             let prefix = StateKeys.account(account)
             try tables.identities.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, sealed in
                 let name = key.extracting(droppingFirst: prefix.count).withUnsafeBytes { [UInt8]($0) }
@@ -37,15 +37,16 @@ extension StateStore {
     /// The rows of an account that changed after a revision.
     package struct IdentityChanges: Sendable {
         package let revision: UInt64
-        /// The state that showed them.
+        /// The applied index of the state that was read.
         package let appliedIndex: UInt64
-        /// As they are now, in no order; some may be as they were.
+        /// The rows' current contents, unordered. Some may be unchanged.
         package let rows: [ChangeIdentities.Row]
     }
 
-    /// Costs as much as what changed, however large the account is.
+    /// Reads only the changed rows, so the cost does not depend on the account's size.
     ///
-    /// - Returns: Nil if ``AccountJournal`` does not know, or there is no such account: ask ``identities(of:after:)`` for all rows then.
+    /// - Returns: Nil if ``AccountJournal`` does not cover the range, or there is no such account. In that case, get
+    ///   all rows from ``identities(of:after:)``.
     package func identityChanges(of account: AccountID, after revision: UInt64) throws -> IdentityChanges? {
         try environment.read { txn -> IdentityChanges? in
             guard let newest = try accessRevision(of: account, in: txn),
@@ -60,16 +61,17 @@ extension StateStore {
         }
     }
 
-    /// The access key of an account's root, in the state that everything up to `appliedIndex` has led to.
+    /// Returns an access key of an account's root, with the applied index of the state that it was read from.
     package func currentAccessKey(_ id: String) throws -> (key: StoredAccessKey?, appliedIndex: UInt64) {
         try environment.read { txn in
-            // LMDB has no empty keys; the length keeps a hostile id from its error.
-            let key = (1...Limits.accessKeyIDBytesMax).contains(id.utf8.count) ? try accessKey(id, in: txn) : nil
+            // LMDB rejects empty and oversized keys; the length check keeps a hostile ID from causing that error.
+            let key = (1...StateLimits.accessKeyIDBytesMax).contains(id.utf8.count) ? try accessKey(id, in: txn) : nil
             return (key, try position(in: txn).appliedIndex)
         }
     }
 
-    /// See ``AccessBasis``. The account's row is written again whenever something in it changes, so it is the row's own revision.
+    /// Returns the account's revision; see ``AccessBasis``. The account's row is rewritten whenever anything in the
+    /// account changes, so this is that row's revision.
     package func accessRevision(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> UInt64? {
         guard let row = try tables.accounts.raw.get(StateKeys.account(account).span.bytes, in: txn) else { return nil }
         guard let revision = keyring.recordRevision(row) else { throw StoreError.corrupted(table: tables.accounts.name) }

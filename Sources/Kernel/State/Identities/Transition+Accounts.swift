@@ -7,7 +7,7 @@ extension Transition {
         let key = StateKeys.account(mutation.account)
         guard try !tables.accounts.raw.contains(key.span.bytes, in: txn) else { throw StoreFailure.accountAlreadyExists }
         try seal(tables.accounts, key: key.span.bytes, plaintext: AccountRecord(createdAt: mutation.at).encode().span.bytes, in: &txn)
-        try announce(.accountChanged, in: &txn)
+        try notifyObservers(.accountChanged, in: &txn)
         return .done
     }
 
@@ -20,8 +20,8 @@ extension Transition {
             id: command.id, account: mutation.account, wrappedSecret: command.wrappedSecret, isActive: command.isActive,
             createdAt: old?.createdAt ?? mutation.at)
         try seal(tables.accessKeys, key: StateKeys.accessKey(command.id).span.bytes, plaintext: key.encode().span.bytes, in: &txn)
-        try announce(.accountChanged, in: &txn)
-        try accountChanged(in: &txn)
+        try notifyObservers(.accountChanged, in: &txn)
+        try advanceAccountRevision(in: &txn)
         return .done
     }
 }

@@ -5,21 +5,21 @@ package import Requests
 internal import Synchronization
 internal import Threads
 
-/// Applies committed entries to the state, in order, on a thread of its own that is the only writer of LMDB.
+/// Applies committed log entries to the state, in order, on a dedicated thread that is the only writer of LMDB.
 ///
-/// Each entry is answered as soon as it has been applied inside the open write transaction. The transaction is committed at the
-/// thread's own pace: when a reader waits for it, when the queue runs dry, or when it has grown large or old. Durability is the
-/// log's: after a crash the log is replayed from the last commit that survived.
+/// Each entry is answered as soon as it has been applied inside the open write transaction. The thread commits that
+/// transaction when a reader waits for it, when the queue is empty, or when the transaction has grown large or old. The
+/// log provides durability: after a crash it is replayed from the last commit that survived.
 ///
-/// Safe from any thread.
+/// Thread-safe.
 package final class Applier: Sendable {
-    /// An entry of the log that is durable and committed.
+    /// A log entry that is durable and committed.
     package struct Entry: Sendable {
         package enum Content: Sendable {
             case mutation(Mutation)
-            /// A mutation as it stands in a replicated log; the thread opens it.
+            /// An encrypted mutation, as the replicated log stores it. The apply thread decrypts it.
             case sealed([UInt8])
-            /// Moves the position only.
+            /// Only advances the applied index.
             case noop
             case membership([UInt8], FeatureLevel)
         }
@@ -44,18 +44,21 @@ package final class Applier: Sendable {
         }
     }
 
-    /// What others want to hear of. Called on the thread; must not block.
+    /// Callbacks for the applier's events. They run on the apply thread and must not block.
     package struct Listener: Sendable {
-        /// Every mutation with its outcome, when it is applied; readers may have to wait for the commit, see ``isVisible(_:)``.
+        /// Called with each mutation's outcome when it is applied. Readers may still have to wait for the commit; see
+        /// ``isVisible(_:)``.
         package var applied: @Sendable (ProposalID, Outcome) -> Void
-        /// ``appliedIndex`` or ``removableIndex`` grew. Called once until the next ``acknowledge()``; only now and then, unless
-        /// ``Applier/isAwaited``.
+        /// Called when ``appliedIndex`` or ``removableIndex`` has grown, at most once until the next ``acknowledge()``.
+        /// Calls are batched unless ``Applier/isAwaited`` is set.
         package var advanced: @Sendable () -> Void
-        /// The hash of the state after every ``Applier/hashInterval``th entry.
+        /// Called with the state's hash after every ``Applier/hashInterval``th entry.
         package var hashed: @Sendable (UInt64, Digest) -> Void
-        /// The checksum of all rows after an entry: at each commit, and every few seconds at an entry that all nodes choose alike.
+        /// Called with the checksum of all rows after an entry: at each commit, and every few seconds at an entry that
+        /// is the same on all nodes.
         package var checksummed: @Sendable (_ index: UInt64, _ checksum: UInt64, _ isPeriodic: Bool) -> Void = { _, _, _ in }
-        /// Applying has failed for good. Returns true if it has dealt with the cause; otherwise the failure is fatal. It may block.
+        /// Called when applying has failed permanently. Returns true if it has handled the cause; otherwise the failure
+        /// is fatal. Unlike the other callbacks, it may block.
         package var handleFailure: @Sendable (any Error) -> Bool = { _ in false }
 
         package init(
@@ -68,7 +71,7 @@ package final class Applier: Sendable {
         }
     }
 
-    /// An image that takes the place of the state.
+    /// A snapshot image that replaces the state.
     struct Image: Sendable {
         let path: String
         let completion: @Sendable (SnapshotSummary) -> Void
@@ -79,33 +82,33 @@ package final class Applier: Sendable {
         case install(Image)
     }
 
-    /// Indexes that are multiples of this are the ones at which nodes compare their states.
+    /// Nodes compare their state hashes at log indexes that are multiples of this.
     package static let hashInterval: UInt64 = 64
 
     private let queue = WorkQueue<Work>(countMax: .max, byteCountMax: .max)
     private let listener: Listener
-    private let isAnnounced = Atomic<Bool>(false)
+    private let isNotificationPending = Atomic<Bool>(false)
     private let isAwaitedStorage = Atomic<Bool>(false)
     private let appliedIndexStorage: Atomic<UInt64>
     private let accessIndexStorage: Atomic<UInt64>
     private let accountIndexStorage: Atomic<UInt64>
     private let policyIndexStorage: Atomic<UInt64>
-    /// Position of the last mutation that stored access dates.
+    /// The log index of the last mutation that stored access dates.
     private let accessDatesIndex = Atomic<UInt64>(0)
     private let visibility: Visibility
     private let isClosing = Atomic<Bool>(false)
     private let isStalledStorage = Atomic<Bool>(false)
     private let removableIndexStorage: Atomic<UInt64>
-    /// When the thread began to apply or commit what it is working on. Nil while it waits for work or installs an image.
+    /// When the thread started its current apply or commit. Nil while it waits for work or installs an image.
     private let busySince = Mutex<ContinuousClock.Instant?>(nil)
     private let isInstallingStorage = Atomic<Bool>(false)
     private let thread = Mutex<WorkerThread?>(nil)
 
     /// Starts the thread.
     ///
-    /// - Parameters:
-    ///   - appliedIndex: Position of the last entry that is committed and durable.
-    ///   - fatal: Called once with a sentence when the state can no longer be written; nothing is applied after that.
+    /// - Parameter appliedIndex: The index of the last entry that is durably committed to the state.
+    /// - Parameter fatal: Called once with an error message when the state can no longer be written. Nothing is applied
+    ///   after that.
     package init(
         stateMachine: any ReplicatedStateMachine, appliedIndex: UInt64, logger: Logger, listener: Listener = Listener(),
         fatal: @escaping @Sendable (String) -> Void
@@ -118,7 +121,7 @@ package final class Applier: Sendable {
         visibility = Visibility(visibleIndex: appliedIndex)
         removableIndexStorage = Atomic(appliedIndex)
         let worker = WorkerThread("apply") { [unowned self] in
-            // `close` joins this thread before the last reference may go.
+            // `unowned` is safe, since `close` joins this thread before the last reference is released.
             do {
                 var loop = ApplyLoop(stateMachine: stateMachine, lastCommitted: appliedIndex, logger: logger, owner: self)
                 try loop.run()
@@ -129,55 +132,61 @@ package final class Applier: Sendable {
         thread.withLock { $0 = worker }
     }
 
-    /// Log entries through this position are in a checkpoint that is certainly on disk: they may be removed from the log.
+    /// Log entries up to this index are in a commit that is certainly on disk, so they may be removed from the log.
     ///
-    /// With `MDB_NOMETASYNC` the last commit may be lost in a crash of the machine, so this is the commit before the last.
+    /// With `MDB_NOMETASYNC`, a machine crash may lose the last commit, so this is the index of the commit before it.
     package var removableIndex: UInt64 { removableIndexStorage.load(ordering: .relaxed) }
 
-    /// Everything up to here is applied, and visible to queries or waited for by them.
+    /// All entries up to this index are applied. Queries either see them or wait for their commit.
     package var appliedIndex: UInt64 { appliedIndexStorage.load(ordering: .sequentiallyConsistent) }
 
-    /// Position of the last change of who may do what, in whatever account. What was read before it and is not told yet is decided about again.
+    /// The log index of the last permission change in any account. A read that was authorized before it, and is not
+    /// answered yet, is authorized again.
     package var accessIndex: UInt64 { accessIndexStorage.load(ordering: .acquiring) }
 
-    /// The same without changes of single resources: position of the last one that gave an account another revision (``AccessBasis``).
+    /// Like ``accessIndex``, but only for changes that advanced an account's revision (``AccessBasis``), not for
+    /// changes of single resources.
     package var accountIndex: UInt64 { accountIndexStorage.load(ordering: .acquiring) }
 
-    /// Position of the last change of a resource's own policy.
+    /// The log index of the last change of a resource's own policy.
     package var policyIndex: UInt64 { policyIndexStorage.load(ordering: .acquiring) }
 
-    /// Whether somebody waits for ``appliedIndex`` to grow, and hears of every step. Set it before looking at the index: then either the look
-    /// shows what was applied, or ``Listener/advanced`` is called for it.
+    /// Whether someone waits for ``appliedIndex`` to grow, and so needs prompt notifications. Set it before reading the
+    /// index: then either the read shows the applied entry, or ``Listener/advanced`` is called for it.
     package var isAwaited: Bool {
         get { isAwaitedStorage.load(ordering: .sequentiallyConsistent) }
         set { isAwaitedStorage.store(newValue, ordering: .sequentiallyConsistent) }
     }
 
-    /// Another call of ``Listener/advanced`` is wanted for what comes from now on. Call it before looking at the indexes.
-    package func acknowledge() { isAnnounced.store(false, ordering: .sequentiallyConsistent) }
+    /// Re-arms ``Listener/advanced`` for future progress. Call it before reading the indexes.
+    package func acknowledge() { isNotificationPending.store(false, ordering: .sequentiallyConsistent) }
 
-    /// Whether a full disk keeps the state from being written: nothing more should enter the log.
+    /// Whether a full disk prevents the state from being written. No new entries should enter the log meanwhile.
     package var isStalled: Bool { isStalledStorage.load(ordering: .relaxed) }
 
-    /// How long the thread has been working on one entry and its commit, in seconds. A disk that hangs gives no error.
+    /// How long the thread has been working on one entry and its commit, in seconds. This detects a hanging disk, which
+    /// reports no error.
     package var busySeconds: Double { busySince.withLock { $0 }.map { (.now - $0) / .seconds(1) } ?? 0 }
 
-    /// Whether an image is replacing the state. That may take minutes on a sound disk, so ``busySeconds`` leaves it out.
+    /// Whether a snapshot image is replacing the state. That may take minutes on a healthy disk, so ``busySeconds``
+    /// excludes it.
     package var isInstalling: Bool { isInstallingStorage.load(ordering: .relaxed) }
 
-    /// Takes durable entries, in log order, from one thread.
+    /// Queues durable entries. Call it in log order, from a single thread.
     package func enqueue(_ entries: [Entry]) {
         do throws(WorkQueue<Work>.Refusal) {
             try queue.add(contentsOf: entries.map(Work.entry))
         } catch {
-            // Only after `close`: the entries are durable and will be applied at the next start.
+            // Happens only after `close`. The entries are durable and will be applied at the next start.
             for entry in entries { entry.completion?(.failure(.outcomeUnknown)) }
         }
     }
 
-    /// Replaces the state by that of an image file, behind what is queued; entries that the image covers are passed over then.
+    /// Replaces the state with that of an image file, after the work that is already queued. Entries that the image
+    /// covers are then skipped.
     ///
-    /// - Parameter completion: Called on the thread when the new state is durable. A failure is fatal, as the log is the image's already.
+    /// - Parameter completion: Called on the apply thread when the new state is durable. A failure is fatal, since the
+    ///   log has already been reset to the image.
     package func install(_ path: String, completion: @escaping @Sendable (SnapshotSummary) -> Void) {
         // After `close` the image is installed at the next start.
         try? queue.add(.install(Image(path: path, completion: completion)))
@@ -195,8 +204,8 @@ package final class Applier: Sendable {
     /// Whether a read transaction that starts now shows every acknowledged change of `resource`.
     package func isVisible(_ resource: ResourceKey) -> Bool { visibility.isVisible(resource) }
 
-    /// Calls `body` when a read transaction shows every acknowledged change: at once on this thread if it does already,
-    /// else on the apply thread after the commit, which this call speeds up. `body` must not block.
+    /// Calls `body` once a read transaction shows every acknowledged change: immediately on this thread if it already
+    /// does, otherwise on the apply thread after the commit, which this call triggers early. `body` must not block.
     package func whenEverythingIsVisible(_ body: @escaping @Sendable () -> Void) {
         if visibility.isVisible(nil) || visibility.wait(for: nil, body) == .notNeeded { return body() }
         queue.nudge()
@@ -205,105 +214,110 @@ package final class Applier: Sendable {
     /// Whether a read transaction that starts now shows every acknowledged change.
     package var isEverythingVisible: Bool { visibility.isVisible(nil) }
 
-    /// Whether it shows every access date that was applied. Other reads do not wait for those.
+    /// Whether a read transaction that starts now shows every applied access date. Other reads do not wait for access
+    /// dates.
     package var areAccessDatesVisible: Bool { accessDatesIndex.load(ordering: .sequentiallyConsistent) <= visibility.visibleIndex }
 
-    /// As ``whenEverythingIsVisible(_:)``, for one resource or for every acknowledged change if `nil`, for those who would rather know than
-    /// wait: `body` gets false when a full disk keeps the change from being written, which may last.
+    /// Like ``whenEverythingIsVisible(_:)``, for one resource or, if `resource` is nil, for all changes. Does not wait
+    /// out a full disk, which may last indefinitely: `body` gets false instead.
     package func whenVisibleOrStalled(_ resource: ResourceKey?, _ body: @escaping @Sendable (_ isVisible: Bool) -> Void) {
         if visibility.isVisible(resource) { return body(true) }
         switch visibility.wait(for: resource, { body(true) }, onStall: { body(false) }) {
         case .notNeeded: body(true)
         case .stalled: body(false)
-        case .begun: queue.nudge()
+        case .registered: queue.nudge()
         }
     }
 
-    /// The same for the entries up to `index`, which the thread has applied or is applying.
+    /// Like ``whenVisibleOrStalled(_:_:)``, for the entries up to `index`, which the thread must have applied or be
+    /// applying.
     package func whenVisibleOrStalled(through index: UInt64, _ body: @escaping @Sendable (_ isVisible: Bool) -> Void) {
         switch visibility.wait(through: index, { body(true) }, onStall: { body(false) }) {
         case .notNeeded: body(true)
         case .stalled: body(false)
-        case .begun: queue.nudge()
+        case .registered: queue.nudge()
         }
     }
 
     // MARK: Watchers
 
-    /// A wait for the next commit.
+    /// A handle for cancelling a wait for the next commit.
     package struct Watch: Sendable {
         fileprivate let number: UInt64?
     }
 
-    /// A read transaction that starts now shows everything up to here.
+    /// A read transaction that starts now shows all entries up to this index.
     package var visibleIndex: UInt64 { visibility.visibleIndex }
 
-    /// Calls `body` once, when a read transaction shows more than the entries up to `index`: at once on this thread if it does already, else on
-    /// the apply thread after the next commit. `body` must not block.
+    /// Calls `body` once, when a read transaction shows entries after `index`: immediately on this thread if it already
+    /// does, otherwise on the apply thread after the next commit. `body` must not block.
     ///
-    /// - Parameter index: ``visibleIndex``, taken before the query that found nothing.
+    /// - Parameter index: The value of ``visibleIndex`` from before the query that found nothing.
     package func watch(beyond index: UInt64, _ body: @escaping @Sendable () -> Void) -> Watch {
         let number = visibility.watch(beyond: index, body)
         if number == nil { body() }
         return Watch(number: number)
     }
 
-    /// Does nothing if the watch is over.
+    /// Does nothing if the watch has already fired.
     package func cancel(_ watch: Watch) {
         if let number = watch.number { visibility.cancel(watch: number) }
     }
 
-    // MARK: For the thread
+    // MARK: For the apply thread
 
     /// Waits for entries; see `WorkQueue.takeAll`.
     func take(waiting milliseconds: Int?) -> (elements: [Work], isClosed: Bool) {
         busySince.withLock { $0 = nil }
-        defer { noteProgress() }
+        defer { recordProgress() }
         return queue.takeAll(waiting: milliseconds)
     }
-    func noteProgress() { busySince.withLock { $0 = .now } }
+    func recordProgress() { busySince.withLock { $0 = .now } }
     func setInstalling(_ isInstalling: Bool) {
         busySince.withLock { $0 = isInstalling ? nil : .now }
         isInstallingStorage.store(isInstalling, ordering: .relaxed)
     }
-    /// - Parameter change: What was applied there, if readers do not see it yet.
+    /// - Parameter change: The mutation applied at `index`, if readers cannot see it yet.
     func didApply(_ index: UInt64, _ change: (mutation: Mutation, effects: CommandEffects)? = nil) {
         if let (mutation, effects) = change {
-            // In this order: who sees that rights have changed must wait for the new ones, or would remember the old ones as new.
+            // Order matters: a reader that sees the permission change must also wait for its commit, or it would cache
+            // the old permissions as current.
             visibility.applied(index, touching: effects.resource.map { ResourceKey(account: mutation.account, name: $0) }, effects.others)
-            rightsChanged(at: index, by: effects, at: mutation.level)
+            invalidatePermissions(at: index, by: effects, at: mutation.level)
             if effects.commit == .accessDates { accessDatesIndex.store(index, ordering: .sequentiallyConsistent) }
         } else {
             visibility.applied(index, touching: nil)
         }
         appliedIndexStorage.store(index, ordering: .sequentiallyConsistent)
     }
-    /// Tells those who remember rights which are old. Call it before ``appliedIndex`` moves, after which nobody may go by them.
-    func rightsChanged(at index: UInt64, by effects: CommandEffects, at level: FeatureLevel) {
+    /// Invalidates cached permissions. Call it before ``appliedIndex`` advances, since they must not be used after
+    /// that.
+    func invalidatePermissions(at index: UInt64, by effects: CommandEffects, at level: FeatureLevel) {
         if effects.rights == .resourcePolicy { policyIndexStorage.store(index, ordering: .releasing) }
         if effects.changesAccount(at: level) { accountIndexStorage.store(index, ordering: .releasing) }
         if effects.rights != .unchanged { accessIndexStorage.store(index, ordering: .releasing) }
     }
-    /// The same for an image, which may change everything. Call it before the commit, so that nobody reads the new state by old rights.
+    /// Invalidates all cached permissions, since an image may change anything. Call it before the commit, so that no
+    /// read of the new state uses old permissions.
     func willShowImage(at index: UInt64) {
-        // First, as in `didApply`.
+        // This must come first, as in `didApply`.
         visibility.applied(index, touching: nil)
         policyIndexStorage.store(index, ordering: .releasing)
         accountIndexStorage.store(index, ordering: .releasing)
         accessIndexStorage.store(index, ordering: .releasing)
     }
-    func tell(_ mutation: Mutation, _ outcome: Outcome) { listener.applied(mutation.id, outcome) }
-    func tellHash(_ hash: Digest, at index: UInt64) { listener.hashed(index, hash) }
-    func tellChecksum(_ checksum: UInt64, at index: UInt64, isPeriodic: Bool = false) { listener.checksummed(index, checksum, isPeriodic) }
+    func notifyApplied(_ mutation: Mutation, _ outcome: Outcome) { listener.applied(mutation.id, outcome) }
+    func notifyHash(_ hash: Digest, at index: UInt64) { listener.hashed(index, hash) }
+    func notifyChecksum(_ checksum: UInt64, at index: UInt64, isPeriodic: Bool = false) { listener.checksummed(index, checksum, isPeriodic) }
 
-    func announce() {
-        if !isAnnounced.exchange(true, ordering: .sequentiallyConsistent) { listener.advanced() }
+    func notifyAdvanced() {
+        if !isNotificationPending.exchange(true, ordering: .sequentiallyConsistent) { listener.advanced() }
     }
     func didCommit() { visibility.committed() }
     var isCommitWanted: Bool { visibility.isCommitWanted }
-    var isAskedToStop: Bool { isClosing.load(ordering: .relaxed) }
+    var isStopRequested: Bool { isClosing.load(ordering: .relaxed) }
     func setRemovableIndex(_ index: UInt64) { removableIndexStorage.store(index, ordering: .relaxed) }
-    /// Returns whether this is news.
+    /// Returns whether the value changed.
     func setStalled(_ isStalled: Bool) -> Bool {
         if isStalled { visibility.stalled() }
         return isStalledStorage.exchange(isStalled, ordering: .relaxed) != isStalled

@@ -2,22 +2,24 @@ internal import LMDB
 internal import Logging
 internal import Requests
 
-/// What the apply thread does; its state is never seen by another.
+/// The main loop of the apply thread. No other thread accesses its state.
 struct ApplyLoop: ~Copyable {
-    /// Largest transaction, in entries and in bytes of entries. The entries of a transaction share the pages that they change, but nothing is
-    /// answered while it is committed.
+    /// Limits on a transaction's size, in entries and in bytes of entries. Entries in one transaction share the pages
+    /// that they change, but nothing is answered during the commit.
     private static let entriesPerCommitMax = 2_048
     private static let bytesPerCommitMax = 8 << 20
-    /// Oldest transaction. Findings and metrics do not ask for a commit, so they lag by up to this much.
+    /// The maximum age of a transaction. Findings and metrics do not request a commit, so they lag by up to this much.
     private static let transactionAgeMax = Duration.seconds(1)
-    /// How many entries are applied before others are told, if nobody waits for the end of the batch. Each time wakes a thread.
-    private static let entriesPerAnnouncement = 32
-    /// How long an idle thread waits for more before it commits, in milliseconds. Each entry of the transaction adds one: a pause in a stream of
-    /// writes is more likely a slow sync than their end.
+    /// Entries applied between two progress notifications, unless someone waits for the end of the batch. Each
+    /// notification wakes a thread.
+    private static let entriesPerNotification = 32
+    /// How long an idle thread waits for more entries before it commits, in milliseconds. Each uncommitted entry adds
+    /// one millisecond, since a pause in a stream of writes is more likely a slow sync than the stream's end.
     private static let idleMilliseconds = (min: 20, max: 200)
-    /// How long to wait before a commit that met a full disk is tried again, in milliseconds.
+    /// The delay before retrying a commit that failed on a full disk, in milliseconds.
     private static let retryMilliseconds = 100
-    /// Busy nodes commit at different entries. So they also compare their rows at the first mutation of each such period of its time.
+    /// Busy nodes commit at different entries, so they also compare checksums at the first mutation in each period of
+    /// this length, measured by the mutations' timestamps.
     private static let comparisonMilliseconds: Int64 = 4_000
 
     private let stateMachine: any ReplicatedStateMachine
@@ -26,23 +28,25 @@ struct ApplyLoop: ~Copyable {
     private unowned let owner: Applier
 
     private var transaction: WriteTransaction?
-    /// What the transaction still lacks.
-    private var deferred = DeferredDebts()
+    /// Pending audit records that belong to the open transaction but are not written to it yet.
+    private var deferred = DeferredPendingRecords()
     private var lastCommitted: UInt64
-    /// Applied since others were last told how far the state is.
-    private var sinceAnnounced = 0
+    /// Entries applied since the last progress notification.
+    private var entriesSinceNotification = 0
     /// Taken from the queue, not applied yet.
-    private var waiting: ArraySlice<Applier.Work> = []
-    /// Applied since the last commit; applied again if the commit fails. Until then they stay sealed, which shares their memory with the log.
+    private var backlog: ArraySlice<Applier.Work> = []
+    /// Entries applied since the last commit, to be reapplied if the commit fails. They stay sealed until then, so that
+    /// they share memory with the log.
     private var uncommitted: [Applier.Entry] = []
     private var uncommittedByteCount = 0
-    /// When the first of them was applied.
+    /// When the first uncommitted entry was applied.
     private var uncommittedSince = ContinuousClock.now
-    /// Whether others wait for what is not committed to be on the disk, and no later commit may come to put it there.
-    private var wantsSync = false
-    /// Of the entry that is being applied.
+    /// Whether the next commit must be synced: other nodes wait for it to be durable, and no later commit may come to
+    /// flush it.
+    private var needsSync = false
+    /// The completion handler of the entry that is being applied.
     private var completion: (@Sendable (Result<Outcome, ProposalFailure>) -> Void)?
-    /// The node stops while the disk is full: the rest is the log's, until the next start.
+    /// Set if the node stops while the disk is full. The remaining entries stay in the log until the next start.
     private var isAbandoned = false
     private var comparedPeriod: Int64 = 0
 
@@ -55,55 +59,57 @@ struct ApplyLoop: ~Copyable {
     }
 
     mutating func run() throws {
-        owner.tellChecksum(stateMachine.environment.contentChecksum, at: lastCommitted)
+        owner.notifyChecksum(stateMachine.environment.contentChecksum, at: lastCommitted)
         while !isAbandoned {
-            let patience = min(Self.idleMilliseconds.min + uncommitted.count, Self.idleMilliseconds.max)
-            let (works, isClosed) = owner.take(waiting: uncommitted.isEmpty ? nil : patience)
-            waiting = works[...]
-            while !isAbandoned, let work = waiting.popFirst() {
+            let idleTimeout = min(Self.idleMilliseconds.min + uncommitted.count, Self.idleMilliseconds.max)
+            let (works, isClosed) = owner.take(waiting: uncommitted.isEmpty ? nil : idleTimeout)
+            backlog = works[...]
+            while !isAbandoned, let work = backlog.popFirst() {
                 switch work {
                 case .entry(let entry): try apply(entry)
                 case .install(let image): try install(image)
                 }
-                owner.noteProgress()
-                sinceAnnounced += 1
-                if waiting.isEmpty && owner.isAwaited || sinceAnnounced >= Self.entriesPerAnnouncement {
-                    sinceAnnounced = 0
-                    owner.announce()
+                owner.recordProgress()
+                entriesSinceNotification += 1
+                if backlog.isEmpty && owner.isAwaited || entriesSinceNotification >= Self.entriesPerNotification {
+                    entriesSinceNotification = 0
+                    owner.notifyAdvanced()
                 }
                 if uncommitted.count >= Self.entriesPerCommitMax || uncommittedByteCount >= Self.bytesPerCommitMax { try commit() }
             }
             if works.isEmpty || owner.isCommitWanted || .now - uncommittedSince >= Self.transactionAgeMax { try commit() }
             if isClosed && works.isEmpty { return }
         }
-        // An image among them is installed at the next start.
-        try keepUnanswered(waiting + owner.take(waiting: 0).elements)
+        // If the remaining work includes an image, it is installed at the next start.
+        try deferUntilSpace(backlog + owner.take(waiting: 0).elements)
     }
 
     private mutating func apply(_ sealed: Applier.Entry) throws {
-        // Covered by an image that was installed meanwhile.
+        // Skips an entry that is covered by an image installed in the meantime.
         guard sealed.index > owner.appliedIndex else { return }
-        let entry = try opened(sealed)
-        let effects = keep(sealed, opened: entry)
+        let entry = try decrypted(sealed)
+        let effects = trackUncommitted(sealed, opened: entry)
         completion = entry.completion
-        if effects.commit == .behindReads {
-            // Reads of single resources go on meanwhile. Whoever must see everything waits for the next commit, which comes behind the work.
+        if effects.commit == .concurrentWithReads {
+            // Reads of single resources continue meanwhile. Readers that must see everything wait for the next commit,
+            // which follows this command.
             owner.didApply(entry.index)
-            owner.announce()
+            owner.notifyAdvanced()
         }
         var outcome: Outcome?
         var isUncommitted = true
         do {
             var open = if let open = transaction.take() { open } else { try stateMachine.environment.beginWrite() }
             outcome = try stateMachine.apply(entry, in: &open, deferring: deferred)
-            if entry.index % Applier.hashInterval == 0 { owner.tellHash(try stateMachine.stateHash(in: open), at: entry.index) }
+            if entry.index % Applier.hashInterval == 0 { owner.notifyHash(try stateMachine.stateHash(in: open), at: entry.index) }
             if beginsComparisonPeriod(entry) {
                 try stateMachine.store(deferred, in: &open)
-                owner.tellChecksum(stateMachine.environment.contentChecksum(in: open), at: entry.index, isPeriodic: true)
+                owner.notifyChecksum(stateMachine.environment.contentChecksum(in: open), at: entry.index, isPeriodic: true)
             }
             transaction = consume open
         } catch let error as LMDBError {
-            // Its keys may be forgotten before it is opened again, and it must still get an outcome of its own.
+            // Keeps the decrypted entry: its keys may be destroyed before it is reapplied, and it must still get its
+            // own outcome.
             uncommitted[uncommitted.count - 1].content = entry.content
             (outcome, isUncommitted) = try recover(from: error)
         }
@@ -112,7 +118,7 @@ struct ApplyLoop: ~Copyable {
             owner.didApply(entry.index, (mutation, effects))
             if effects.commit == .beforeAnswer { try commit() }
             answer(.success(outcome))
-            owner.tell(mutation, outcome)
+            owner.notifyApplied(mutation, outcome)
         } else {
             owner.didApply(entry.index)
         }
@@ -132,7 +138,7 @@ struct ApplyLoop: ~Copyable {
         owner.setInstalling(false)
         lastCommitted = summary.head.header.position.appliedIndex
         owner.setRemovableIndex(lastCommitted)
-        owner.tellChecksum(stateMachine.environment.contentChecksum, at: lastCommitted)
+        owner.notifyChecksum(stateMachine.environment.contentChecksum, at: lastCommitted)
         owner.didApply(lastCommitted)
         owner.didCommit()
         image.completion(summary)
@@ -154,14 +160,14 @@ struct ApplyLoop: ~Copyable {
     private mutating func didCommit() {
         owner.setRemovableIndex(lastCommitted)
         if let last = uncommitted.last { lastCommitted = last.index }
-        owner.tellChecksum(stateMachine.environment.contentChecksum, at: lastCommitted)
-        // After a sync that fails, so does the next write.
-        if wantsSync, (try? stateMachine.environment.synchronize()) != nil { owner.setRemovableIndex(lastCommitted) }
-        wantsSync = false
+        owner.notifyChecksum(stateMachine.environment.contentChecksum, at: lastCommitted)
+        // A sync error is ignored here, since the next write then fails too.
+        if needsSync, (try? stateMachine.environment.synchronize()) != nil { owner.setRemovableIndex(lastCommitted) }
+        needsSync = false
         uncommitted.removeAll(keepingCapacity: true)
         uncommittedByteCount = 0
         owner.didCommit()
-        owner.announce()
+        owner.notifyAdvanced()
     }
 
     private mutating func answer(_ result: Result<Outcome, ProposalFailure>) {
@@ -169,16 +175,18 @@ struct ApplyLoop: ~Copyable {
         completion = nil
     }
 
-    private func opened(_ sealed: Applier.Entry) throws -> Applier.Entry {
+    private func decrypted(_ sealed: Applier.Entry) throws -> Applier.Entry {
         guard case .sealed(let bytes) = sealed.content else { return sealed }
         var entry = sealed
         do { entry.content = .mutation(try stateMachine.openMutation(bytes)) } catch is RetiredEntry { entry.content = .noop }
         return entry
     }
 
+    /// Adds the entry to the uncommitted ones.
+    ///
     /// - Returns: The effects of the entry's command.
     @discardableResult
-    private mutating func keep(_ entry: Applier.Entry, opened: Applier.Entry) -> CommandEffects {
+    private mutating func trackUncommitted(_ entry: Applier.Entry, opened: Applier.Entry) -> CommandEffects {
         var durable = entry
         durable.completion = nil
         if uncommitted.isEmpty { uncommittedSince = .now }
@@ -186,27 +194,29 @@ struct ApplyLoop: ~Copyable {
         uncommittedByteCount += entry.byteCount
         guard case .mutation(let mutation) = opened.content else { return .none }
         let effects = mutation.command.value.effects(in: schema)
-        if effects.commit == .withSync { wantsSync = true }
+        if effects.commit == .withSync { needsSync = true }
         return effects
     }
 
-    /// Keeps entries to be applied when there is room; their callers, and the one being served, need not wait for that.
-    private mutating func keepUnanswered(_ works: ArraySlice<Applier.Work>) throws {
+    /// Keeps entries to apply once the disk has space. Their callers, and the current entry's, get `outcomeUnknown`
+    /// instead of waiting.
+    private mutating func deferUntilSpace(_ works: ArraySlice<Applier.Work>) throws {
         answer(.failure(.outcomeUnknown))
         for case .entry(let entry) in works where entry.index > owner.appliedIndex {
-            keep(entry, opened: try opened(entry))
+            trackUncommitted(entry, opened: try decrypted(entry))
             entry.completion?(.failure(.outcomeUnknown))
         }
     }
 
-    // MARK: Trouble
+    // MARK: Recovery
 
-    /// Applies everything since the last commit again in a fresh transaction, once there is room.
+    /// Reapplies everything since the last commit in a new transaction, once there is space.
     ///
-    /// The outcomes are the ones that were already given out, since `apply` is deterministic.
+    /// Since `apply` is deterministic, the outcomes equal those that were already returned.
     ///
-    /// - Returns: The outcome of the last entry, which is not committed yet, if it has one; false if a full disk kept everybody waiting: then
-    ///   all is committed, or abandoned because the node stops.
+    /// - Returns: The outcome of the last entry, if it has one, and whether that entry is still uncommitted. After a
+    ///   stall on a full disk, `isUncommitted` is false: everything is then committed, or abandoned because the node is
+    ///   stopping.
     private mutating func recover(from first: LMDBError) throws -> (outcome: Outcome?, isUncommitted: Bool) {
         var error = first
         var hasStalled = false
@@ -222,10 +232,10 @@ struct ApplyLoop: ~Copyable {
             default: throw error
             }
             do {
-                let outcomes = try applyAgain()
+                let outcomes = try reapplyUncommitted()
                 guard hasStalled else { return (outcomes.last?.outcome, true) }
                 try commitAfterStall()
-                for (mutation, outcome) in outcomes { owner.tell(mutation, outcome) }
+                for (mutation, outcome) in outcomes { owner.notifyApplied(mutation, outcome) }
                 return (nil, false)
             } catch let next as LMDBError {
                 error = next
@@ -233,11 +243,11 @@ struct ApplyLoop: ~Copyable {
         }
     }
 
-    private mutating func applyAgain() throws -> [(mutation: Mutation, outcome: Outcome)] {
+    private mutating func reapplyUncommitted() throws -> [(mutation: Mutation, outcome: Outcome)] {
         var outcomes: [(Mutation, Outcome)] = []
-        for place in uncommitted.indices { uncommitted[place] = try opened(uncommitted[place]) }
+        for position in uncommitted.indices { uncommitted[position] = try decrypted(uncommitted[position]) }
         var open = try stateMachine.environment.beginWrite()
-        deferred = DeferredDebts()
+        deferred = DeferredPendingRecords()
         for entry in uncommitted {
             let outcome = try stateMachine.apply(entry, in: &open, deferring: deferred)
             if case .mutation(let mutation) = entry.content, let outcome { outcomes.append((mutation, outcome)) }
@@ -249,21 +259,21 @@ struct ApplyLoop: ~Copyable {
 
     private mutating func waitForSpace() throws {
         if owner.setStalled(true) { logger.warning("the disk is full: the state waits for space, new writes are refused") }
-        let works = waiting + owner.take(waiting: Self.retryMilliseconds).elements
-        // An image waits for its turn, and what is behind it too.
+        let works = backlog + owner.take(waiting: Self.retryMilliseconds).elements
+        // An image, and all work after it, stays in the backlog.
         let end = works.firstIndex { if case .install = $0 { true } else { false } } ?? works.endIndex
-        try keepUnanswered(works[..<end])
-        waiting = works[end...]
-        isAbandoned = owner.isAskedToStop
+        try deferUntilSpace(works[..<end])
+        backlog = works[end...]
+        isAbandoned = owner.isStopRequested
     }
 
-    /// Commits at once, so that nobody hears of space that is not there.
+    /// Commits immediately, so that the stall ends only once the disk has really accepted the data.
     private mutating func commitAfterStall() throws(LMDBError) {
         guard let open = transaction.take() else { preconditionFailure("a transaction was opened a line above") }
         try open.commit()
         for entry in uncommitted where entry.index > owner.appliedIndex {
             guard case .mutation(let mutation) = entry.content else { continue }
-            owner.rightsChanged(at: entry.index, by: mutation.command.value.effects(in: schema), at: mutation.level)
+            owner.invalidatePermissions(at: entry.index, by: mutation.command.value.effects(in: schema), at: mutation.level)
         }
         if let last = uncommitted.last { owner.didApply(last.index) }
         didCommit()

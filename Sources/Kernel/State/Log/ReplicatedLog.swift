@@ -53,10 +53,10 @@ package protocol ReplicatedStateMachine: Sendable {
     ///
     /// - Parameter term: Raft's, of the entry; 0 in a log without terms.
     /// - Throws: `LMDBError`; the transaction must then be aborted.
-    func apply(_ mutation: Mutation, at index: UInt64, term: UInt64, in transaction: inout WriteTransaction, deferring: DeferredDebts) throws
+    func apply(_ mutation: Mutation, at index: UInt64, term: UInt64, in transaction: inout WriteTransaction, deferring: DeferredPendingRecords) throws
         -> Outcome
     /// Writes what `apply` has put off, before the commit.
-    func store(_ deferred: DeferredDebts, in transaction: inout WriteTransaction) throws
+    func store(_ deferred: DeferredPendingRecords, in transaction: inout WriteTransaction) throws
     /// Applies an entry that moves the position and changes nothing else.
     func passNoop(at index: UInt64, term: UInt64, in transaction: inout WriteTransaction) throws
     /// Applies an entry that changes who belongs to the cluster, or its level.
@@ -78,8 +78,8 @@ extension StateStore: ReplicatedStateMachine {
 
     package func openMutation(_ sealed: [UInt8]) throws -> Mutation {
         var encoded: [UInt8] = []
-        applyMemory.withLock { swap(&encoded, &$0.entry) }
-        defer { applyMemory.withLock { swap(&encoded, &$0.entry) } }
+        applyBuffers.withLock { swap(&encoded, &$0.entry) }
+        defer { applyBuffers.withLock { swap(&encoded, &$0.entry) } }
         let term: UInt32
         do throws(KeyringError) {
             term = try keyring.openLogEntry(sealed.span.bytes, into: &encoded)
@@ -95,7 +95,7 @@ extension StateStore: ReplicatedStateMachine {
 
 extension ReplicatedStateMachine {
     /// - Returns: The outcome of a mutation.
-    func apply(_ entry: Applier.Entry, in transaction: inout WriteTransaction, deferring deferred: DeferredDebts) throws -> Outcome? {
+    func apply(_ entry: Applier.Entry, in transaction: inout WriteTransaction, deferring deferred: DeferredPendingRecords) throws -> Outcome? {
         switch entry.content {
         case .mutation(let mutation): return try apply(mutation, at: entry.index, term: entry.term, in: &transaction, deferring: deferred)
         case .sealed: preconditionFailure("entries are opened before they are applied")

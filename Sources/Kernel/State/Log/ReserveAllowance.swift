@@ -1,12 +1,13 @@
-/// How much of the disks' reserve the revocations that one node proposes may use, until the disks have room again.
+/// Limits how much of the disks' reserved space the revocations proposed by one node may use until the disks have space
+/// again.
 package struct ReserveAllowance: Sendable {
-    /// For each kind of ``Revocation``, and for one account within a kind. There are three kinds that count, so five nodes together stay below half
-    /// of the default reserve.
+    /// The limits for each kind of ``Revocation``, and for one account within a kind. Three kinds are counted, so five
+    /// nodes together stay below half of the default reserve.
     package static let byteCountMax = 8 << 20
     package static let accountByteCountMax = 2 << 20
-    /// What a call takes besides its entry of the log: its audit record and its outcome.
+    /// The space that a call needs besides its log entry, for its audit record and its outcome.
     package static let overheadByteCount = 1 << 10
-    /// A node with less free space proposes nothing at all: it could not apply the entry.
+    /// A node with less free space proposes nothing at all, since it could not apply the entry.
     package static let freeByteCountMin = 8 << 20
 
     private var used: [Revocation: Int] = [:]
@@ -14,7 +15,7 @@ package struct ReserveAllowance: Sendable {
 
     package init() {}
 
-    /// - Returns: Whether there was enough left; if not, nothing is taken.
+    /// - Returns: Whether enough allowance was left. If not, none is used.
     package mutating func take(entryByteCount: Int, for kind: Revocation, of account: AccountID) -> Bool {
         guard kind != .pairedLink else { return true }
         let cost = entryByteCount + Self.overheadByteCount

@@ -1,12 +1,15 @@
-/// Why a mutation may be written while a disk is low: it can take access away. Each kind has an allowance of its own (``ReserveAllowance``), so
-/// that no flood of policy changes keeps a leaked key alive. The raw value stands in the node's log.
+/// The reason why a mutation is allowed while a disk is low on space: it can revoke access. Each kind has its own
+/// allowance (``ReserveAllowance``), so that a flood of policy changes cannot keep a leaked key alive. The raw value
+/// appears in the node's log.
 package enum Revocation: String, Hashable, Sendable {
-    /// It ends an access key, an account, or the use of an encryption key. While a disk is low nobody can bring these back, so nobody can repeat it.
+    /// Revokes an access key, an account, or the use of an encryption key. These cannot be restored while a disk is
+    /// low, so the revocation cannot be repeated.
     case credential
-    /// It changes a policy, a membership or a tag. Whether that leaves anybody with less cannot be told from the change alone.
+    /// Changes a policy, a membership or a tag. The change alone does not show whether it reduces anyone's access.
     case policy
-    /// A paired cluster sends changes of identities or policies, revocations among them.
+    /// Changes of identities or policies from a paired cluster, which may include revocations.
     case fromPairedCluster = "fromRegion"
-    /// It keeps the link to a paired cluster going. It overwrites a row and leaves no audit record, so it needs no allowance.
+    /// Keeps the link to a paired cluster alive. It overwrites a row and leaves no audit record, so it needs no
+    /// allowance.
     case pairedLink
 }

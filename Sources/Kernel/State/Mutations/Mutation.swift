@@ -2,18 +2,18 @@ import Crypto
 package import Requests
 
 extension ProposalID {
-    /// An id that no other proposal has: the proposer's time, then ten random bytes.
+    /// Creates a unique ID from the proposer's time, followed by ten random bytes.
     ///
-    /// Proposals of one time are neighbours in the table of outcomes, so that a commit writes few of its pages. RFC 9562, section 5.7,
-    /// makes ids for databases in the same way.
+    /// Proposals from the same time are adjacent in the table of outcomes, so a commit writes few of its pages. RFC
+    /// 9562, section 5.7, builds database IDs in the same way.
     package init(at time: Timestamp) {
         let bits = SecureRandom.identifier()
         self.init(high: UInt64(time.millisecondsSince1970) << 16 | bits.high & 0xFFFF, low: bits.low)
     }
 }
 
-/// One change of the replicated state. Everything random or time-bound is already chosen inside: ids, ARN suffixes, ciphertexts,
-/// fingerprints, and the time.
+/// One change of the replicated state. It already contains every random or time-dependent value: IDs, ARN suffixes,
+/// ciphertexts, fingerprints and the time.
 ///
 /// Holds ciphertext and metadata, never the plaintext of a value.
 package struct Mutation: Equatable, Sendable {
@@ -21,19 +21,24 @@ package struct Mutation: Equatable, Sendable {
     /// The account that owns what the command touches. For a call from another account that a resource policy admits, this is
     /// the resource's account, not the caller's.
     package var account: AccountID
-    /// The proposer's wall clock. Clocks of proposers differ, so times of consecutive mutations need not ascend.
+    /// The proposer's wall clock time. Clocks differ, so the times of consecutive mutations need not ascend.
     package var at: Timestamp
-    /// The term of the domain key that its entry of the log is sealed under. Once that is retired, the entry changes nothing.
+    /// The term of the domain key that seals the mutation's log entry. Once that key is retired, the entry has no
+    /// effect.
     package var keyTerm: UInt32
-    /// The proposer's applied index when it first proposed this; a repetition carries the same. `apply` executes nothing that
-    /// stands more than ``Limits/proposalsRemembered`` positions behind it, so a repetition is recognised or refused, however
-    /// late it comes. 0 sets no bound: for a log in which nothing is ever proposed twice.
+    /// The proposer's applied index when it first proposed the mutation; a retry carries the same value. `apply`
+    /// refuses a mutation that is more than ``StateLimits/proposalsRemembered`` entries past this index, so a retry is
+    /// either recognised or refused, however late it arrives. 0 sets no bound, for a log in which nothing is ever
+    /// proposed twice.
     package var basis: UInt64
-    /// The rules that `apply` follows. The log that takes the proposal sets it: the highest level that every member knows.
+    /// Selects the rules that `apply` follows. The log that accepts the proposal sets it to the highest level that
+    /// every member supports.
     package var level: FeatureLevel
-    /// By what the caller was allowed to do this. Nil for the account's root, which may do everything, and for the cluster's own work.
+    /// The preconditions of the caller's authorization. Nil for the account's root, which may do everything, and for
+    /// the cluster's own work.
     package var permit: Permit?
-    /// Who owes its records. Nil from a running node that keeps no audit trail, and before release 0.5.
+    /// The node that must write the mutation's audit records. Nil if a running node without an audit trail proposed it,
+    /// and before release 0.5.
     package var origin: Origin?
     package var command: Command
 

@@ -1,12 +1,13 @@
 package import ByteCodec
 import Requests
 
-/// The encoding of mutations in the replicated log: `format | id | account | time | key term | basis | level | permit | command tag | members`.
-/// One with an origin has `6 | origin` before all that.
+/// The encoding of mutations in the replicated log: `format | id | account | time | key term | basis | level | permit |
+/// command tag | members`. A mutation with an origin is prefixed with `6 | origin`.
 ///
-/// Format 4 lacks the permit's protection, and format 3 all of the permit, which is none then. In release 0.1, format 2 lacks the level, too,
-/// and format 1 the basis, which is none then; every value has one encoding. Once written, a format is read for ever: a change of any member is a
-/// new tag or a new format number.
+/// Format 5 has all fields. Format 4 omits the permit's resource fingerprint, and format 3 the whole permit, which is
+/// then nil. In release 0.1, format 2 also omits the level, and format 1 the basis, which is then 0. Every value has
+/// exactly one encoding. A format that was ever written must stay readable, so changing any member needs a new tag or
+/// format number.
 extension Mutation {
     private static let formatWithoutBasis: UInt8 = 1
     private static let formatWithBasis: UInt8 = 2
@@ -15,7 +16,7 @@ extension Mutation {
     private static let formatWithPermit: UInt8 = 5
     private static let originMark: UInt8 = 6
 
-    /// The bytes that the log seals.
+    /// Returns the plaintext that the log encrypts.
     package func encode() -> [UInt8] {
         var writer = [UInt8](capacity: origin == nil ? 768 : 1_280)
         if let origin, level >= .v0_5 {
@@ -32,20 +33,20 @@ extension Mutation {
         if level > .v0_1 { writer.write(level.rawValue) }
         if let permit, level >= .v0_4 {
             writer.write(list: permit.accounts) { $0.write($1) }
-            if level >= .v0_5 { writer.write(optional: permit.protection) { $0.write($1) } }
+            if level >= .v0_5 { writer.write(optional: permit.resourceFingerprint) { $0.write($1) } }
         }
         command.value.write(to: &writer)
         return writer
     }
 
     private var format: UInt8 {
-        // Before release 0.4 nobody reads a permit, and an account has no callers but its root.
+        // Releases before 0.4 cannot read a permit, and their accounts have no callers other than root.
         if permit != nil, level >= .v0_4 { return level >= .v0_5 ? Self.formatWithPermit : Self.formatWithAccounts }
         if level > .v0_1 { return Self.formatWithLevel }
         return basis == 0 ? Self.formatWithoutBasis : Self.formatWithBasis
     }
 
-    /// - Throws: ``DecodingFailure`` for bytes that ``encode()`` cannot have made. Never traps.
+    /// - Throws: ``DecodingFailure`` for bytes that ``encode()`` cannot have produced. Never traps.
     package init(decoding bytes: RawSpan, schema: Schema) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             var format = try reader.number(UInt8.self)
@@ -86,7 +87,7 @@ extension ByteReader {
         return basis
     }
 
-    /// A level that this program knows, above that of release 0.1, which has a format without it.
+    /// Reads a level that this program supports. It must be above that of release 0.1, whose formats have no level.
     fileprivate mutating func level() throws(DecodingFailure) -> FeatureLevel {
         let level = FeatureLevel(rawValue: try number())
         guard level > .v0_1, level <= .newest else { throw .unknownValue }
@@ -94,9 +95,9 @@ extension ByteReader {
     }
 
     fileprivate mutating func permit(at level: FeatureLevel) throws(DecodingFailure) -> Permit {
-        let accounts = try list(max: Limits.accessBasesMax) { reader throws(DecodingFailure) in try reader.accessBasis() }
+        let accounts = try list(max: StateLimits.accessBasesMax) { reader throws(DecodingFailure) in try reader.accessBasis() }
         guard level >= .v0_5 else { return Permit(accounts: accounts) }
-        return Permit(accounts: accounts, protection: try optional { reader throws(DecodingFailure) in try reader.digest() })
+        return Permit(accounts: accounts, resourceFingerprint: try optional { reader throws(DecodingFailure) in try reader.digest() })
     }
 
     package mutating func accessBasis() throws(DecodingFailure) -> AccessBasis { AccessBasis(account: try account(), revision: try number()) }

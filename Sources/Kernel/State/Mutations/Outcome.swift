@@ -1,15 +1,16 @@
 package import ByteCodec
 package import Raft
 
-/// What `apply` answers. Deterministic, and remembered for a while so that a repeated proposal gets the same answer.
+/// The result of `apply`. It is deterministic, and is remembered for a while so that a retried proposal gets the same
+/// result.
 package enum Outcome: Equatable, Sendable {
-    /// The command has nothing more to say.
+    /// The command succeeded and has no result value.
     case done
-    /// A node belongs to the cluster under this id.
+    /// The ID of a node that is now a member of the cluster.
     case node(NodeID)
-    /// The answer of a capability.
+    /// A capability's own result.
     case answer(any StateAnswer)
-    /// Nothing changed.
+    /// The command was refused, and nothing changed.
     case failed(StoreFailure)
 
     package static func == (a: Outcome, b: Outcome) -> Bool {
@@ -35,7 +36,7 @@ extension Outcome {
 
     static let ownTags = Tag.allCases.map { Int($0.rawValue) }
 
-    /// For a command that proposed the mutation through a running node.
+    /// Encodes the outcome for a CLI command that proposed the mutation through a running node.
     package func encode() -> [UInt8] {
         var bytes: [UInt8] = []
         encode(to: &bytes)
@@ -56,7 +57,7 @@ extension Outcome {
         }
     }
 
-    /// - Throws: ``DecodingFailure`` for bytes that ``encode()`` cannot have made. Never traps.
+    /// - Throws: ``DecodingFailure`` for bytes that ``encode()`` cannot have produced. Never traps.
     package init(decoding bytes: RawSpan, schema: Schema) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)

@@ -6,12 +6,14 @@ package enum StoreFailure: Error, Equatable, Sendable {
     case accountAlreadyExists
     /// The access key id exists in another account.
     case accessKeyInOtherAccount
-    /// The rights that allowed the command, or the rows that its proposer has decided by, have changed: look again.
+    /// The permissions that authorized the command, or the rows that its proposer read, have changed. Read them again
+    /// and retry.
     case accessChanged
-    /// The proposal arrived too far behind its basis: it is not executed now, and whether it was before is not known any more.
+    /// The proposal is stale, for example because it arrived too long after its basis index. It is not executed now,
+    /// and it is no longer known whether it was executed earlier.
     case expired
     case cluster(ClusterFailure)
-    /// The refusal of a capability.
+    /// A capability's own refusal.
     case refusal(any StateRefusal)
 
     package static func == (a: StoreFailure, b: StoreFailure) -> Bool {
@@ -40,7 +42,8 @@ extension StoreFailure {
         case accountAlreadyExists = 18
         case accessKeyInOtherAccount = 19
         case expired = 20
-        /// A second byte tells which. Capabilities may have tags of two bytes that begin with this one.
+        /// A second byte identifies the ``ClusterFailure``. Capabilities may use two-byte tags that start with this
+        /// byte.
         case cluster = 21
         /// From release 0.4 on.
         case accessChanged = 23
@@ -67,9 +70,9 @@ extension StoreFailure {
     }
 
     init(from reader: inout ByteReader, schema: Schema) throws(DecodingFailure) {
-        var ahead = reader
-        if let tag = (try? ahead.number(UInt16.self)).map(Int.init), tag > 255, schema.refusalDecoders.has(tag) {
-            reader = ahead
+        var lookahead = reader
+        if let tag = (try? lookahead.number(UInt16.self)).map(Int.init), tag > 255, schema.refusalDecoders.has(tag) {
+            reader = lookahead
             self = .refusal(try schema.refusalDecoders.read(tag, from: &reader))
             return
         }

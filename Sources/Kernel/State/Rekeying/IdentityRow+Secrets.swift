@@ -1,6 +1,6 @@
 import FoundationEssentials
 
-/// All that the state knows of the JSON of identities: where a user has the secrets of its access keys.
+/// The only part of the identities' JSON that the state understands: where a user's row holds its secret access keys.
 extension ChangeIdentities.Row {
     private struct User: Decodable {
         struct AccessKey: Decodable {
@@ -11,7 +11,7 @@ extension ChangeIdentities.Row {
         let accessKeys: [AccessKey]?
     }
 
-    /// The first byte of the keys of users' rows.
+    /// The first key byte of user rows.
     private static let userKind: UInt8 = 2
 
     private func accessKeys() throws(StoreError) -> [User.AccessKey] {
@@ -19,10 +19,11 @@ extension ChangeIdentities.Row {
         do { return try JSONDecoder().decode(User.self, from: Data(content)).accessKeys ?? [] } catch { throw .corrupted(table: "identities") }
     }
 
-    /// None of a row that nobody could read.
+    /// The row's wrapped secret access keys; empty if the row cannot be decoded.
     package var wrappedSecrets: [[UInt8]] { ((try? accessKeys()) ?? []).map { [UInt8]($0.wrappedSecret) } }
 
-    /// Changes their Base64 and no other byte, so that what comes out depends on no encoder's habits.
+    /// Replaces the Base64 text of each wrapped secret and no other byte, so that the result does not depend on a JSON
+    /// encoder.
     mutating func replaceSecrets(_ replace: (_ id: String, _ wrapped: [UInt8]) throws -> [UInt8]) throws {
         for key in try accessKeys() {
             let old = [UInt8](key.wrappedSecret.base64EncodedData())

@@ -1,7 +1,8 @@
 import ByteCodec
 import Raft
 
-/// `format | phase | since | newest term | oldest term | log cut | sweep | obstacle | asked again | finished`
+/// The encoding: `format | phase | since | newest term | oldest term | log cut | sweep | obstacle | requested again |
+/// finished`.
 extension Rekeying {
     private static let format: UInt8 = 1
 
@@ -11,14 +12,14 @@ extension Rekeying {
         writer.write(since)
         writer.write(newestTerm)
         writer.write(oldestTerm)
-        writer.write(logCut)
+        writer.write(logCompactionIndex)
         writer.write(optional: sweep) {
             $0.write($1.table.rawValue)
             $0.write(field: $1.key)
             $0.write($1.rowCount)
         }
         writer.write(optional: obstacle) { $0.write($1) }
-        writer.write(isAskedAgain)
+        writer.write(isRequestedAgain)
         writer.write(optional: finishedAt) { $0.write($1) }
     }
 
@@ -26,16 +27,16 @@ extension Rekeying {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
             var state = Rekeying()
-            state.phase = try reader.choice()
+            state.phase = try reader.enumCase()
             state.since = try reader.number()
             state.newestTerm = try reader.number()
             state.oldestTerm = try reader.number()
-            state.logCut = try reader.number()
+            state.logCompactionIndex = try reader.number()
             if try reader.flag() {
-                state.sweep = SweepPlace(table: SweptTable(rawValue: try reader.number()), key: try reader.field(), rowCount: try reader.number())
+                state.sweep = SweepCursor(table: SweptTable(rawValue: try reader.number()), key: try reader.field(), rowCount: try reader.number())
             }
             if try reader.flag() { state.obstacle = try reader.text() }
-            state.isAskedAgain = try reader.flag()
+            state.isRequestedAgain = try reader.flag()
             if try reader.flag() { state.finishedAt = try reader.timestamp() }
             return state
         }
@@ -44,19 +45,19 @@ extension Rekeying {
 
 /// Numbers are never reused.
 private enum RekeyTag: UInt8 {
-    case ask = 1
+    case request = 1
     case reserve = 2
     case sweep = 3
     case advance = 4
-    case askWithSessionKey = 5
+    case requestWithSessionKey = 5
 }
 
 extension ByteWriter {
     mutating func write(_ command: RekeyCommand) {
         switch command {
-        case .ask: write(RekeyTag.ask.rawValue)
-        case .askWithSessionKey(let endsSessions):
-            write(RekeyTag.askWithSessionKey.rawValue)
+        case .request: write(RekeyTag.request.rawValue)
+        case .requestWithSessionKey(let endsSessions):
+            write(RekeyTag.requestWithSessionKey.rawValue)
             write(endsSessions)
         case .reserve(let term):
             write(RekeyTag.reserve.rawValue)
@@ -74,9 +75,9 @@ extension ByteWriter {
 
 extension ByteReader {
     mutating func rekeyCommand() throws(DecodingFailure) -> RekeyCommand {
-        switch try choice() as RekeyTag {
-        case .ask: .ask
-        case .askWithSessionKey: .askWithSessionKey(endsSessions: try flag())
+        switch try enumCase() as RekeyTag {
+        case .request: .request
+        case .requestWithSessionKey: .requestWithSessionKey(endsSessions: try flag())
         case .reserve: .reserve(term: try number())
         case .sweep: .sweep(SweptTable(rawValue: try number()))
         case .advance: .advance(from: try number(), nextNode: NodeID(try number()))

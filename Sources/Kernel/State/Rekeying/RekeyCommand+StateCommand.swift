@@ -4,7 +4,7 @@ package import Crypto
 package import LMDB
 
 extension Command {
-    /// The mutation's account plays no part.
+    /// The mutation's account is ignored.
     package static func rekey(_ command: RekeyCommand) -> Command { Command(command) }
 }
 
@@ -20,29 +20,29 @@ extension RekeyCommand: StateCommand {
 
     package var level: FeatureLevel {
         switch self {
-        case .ask, .reserve, .sweep, .advance: .v0_6
-        case .askWithSessionKey: .v0_9
+        case .request, .reserve, .sweep, .advance: .v0_6
+        case .requestWithSessionKey: .v0_9
         }
     }
 
-    /// Rights count as changed where the keys that verify requests may change, or how they are wrapped.
+    /// Permissions count as changed whenever the keys that verify requests, or their wrapping, may change.
     package func effects(in schema: Schema) -> CommandEffects {
-        let (rights, commit): (CommandEffects.Rights, CommandEffects.Commit) =
+        let (rights, commit): (CommandEffects.PermissionChange, CommandEffects.CommitMode) =
             switch self {
-            case .ask, .askWithSessionKey: (.unchanged, .whenDue)
+            case .request, .requestWithSessionKey: (.unchanged, .whenDue)
             case .reserve: (.unchanged, .withSync)
             case .advance: (.ofAccount, .withSync)
             case .sweep(let table) where table == .accounts: (.ofAccount, .beforeAnswer)
-            case .sweep(let table): (.unchanged, schema.sweep(of: table)?.rule.letsReadsPass == true ? .behindReads : .whenDue)
+            case .sweep(let table): (.unchanged, schema.sweep(of: table)?.rule.allowsConcurrentReads == true ? .concurrentWithReads : .whenDue)
             }
         return CommandEffects(resource: nil, others: [], rights: rights, commit: commit)
     }
 
     package var revocation: Revocation? { nil }
-    package var claimsPresent: Bool { true }
+    package var requiresConfirmedTime: Bool { true }
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
-    package func protection(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
-    package func noteActs(of outcome: Outcome, in transition: inout Transition) {}
-    package func record(_ outcome: Outcome, in fields: inout AuditFields) {}
+    package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
+    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }

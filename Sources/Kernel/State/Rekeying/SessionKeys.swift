@@ -2,48 +2,53 @@ import ByteCodec
 import Keyring
 import LMDB
 
-/// Which keys sign and verify session tokens: one row of the table `cluster`. A cluster without the row has its first key.
+/// The keys that sign and verify session tokens, stored as one row of the table `cluster`. A cluster without the row
+/// uses its first key.
 ///
-/// A new key comes with a round of ``Rekeying``, and follows from that round's domain key. So it is in no entry of the log, and never under old keys.
+/// A new key is introduced in a round of ``Rekeying`` and is derived from that round's domain key. It therefore appears
+/// in no log entry, and is never stored under old keys.
 package struct SessionKeys: Equatable, Sendable {
     package struct Key: Equatable, Sendable {
-        /// Tokens name their key by it.
+        /// The number by which tokens refer to the key.
         package var number: UInt32
         /// See `Keyring.sessionKey(seed:)`.
         package var seed: [UInt8]
     }
 
-    /// A key that signs no more, and still verifies what it has signed.
+    /// A key that no longer signs, but still verifies the tokens that it signed.
     package struct RetiredKey: Equatable, Sendable {
         package var key: Key
-        /// No session of this key began later.
+        /// No session signed with this key began after this time.
         package var signedUntil: Timestamp
     }
 
-    /// An operator has asked for a new key.
+    /// An operator's request for a new key.
     struct Request: Equatable, Sendable {
-        /// The newest term at that time. Its keys may be in a snapshot, so only a later term serves the request.
+        /// The newest key term when the request was made. Its keys may be in a snapshot, so only a later term fulfils
+        /// the request.
         var afterTerm: UInt32
         var endsSessions: Bool
     }
 
-    /// The longest session: that of GetSessionToken.
+    /// The maximum session duration, which is that of GetSessionToken.
     package static let sessionSecondsMax: Int64 = 129_600
-    /// For nodes that learn of a new key late, and for clocks that differ.
+    /// Allows for nodes that learn of a new key late, and for clock skew.
     private static let slackMilliseconds: Int64 = 300_000
 
     package var current = Key(number: 1, seed: Keyring.firstSessionSeed)
-    /// Verifies already, and signs once every node knows it: no node refuses a token that another one has just issued.
+    /// The upcoming key. It already verifies, but signs only once every node knows it, so that no node rejects a token
+    /// that another has just issued.
     package var next: Key?
     package var retired: [RetiredKey] = []
     var request: Request?
 
-    /// A request to end the sessions stands until it is served, whatever is asked later.
-    mutating func ask(afterTerm term: UInt32, endsSessions: Bool) {
+    /// Records a request for a new key. A request to end all sessions stays in force until it is fulfilled, regardless
+    /// of later requests.
+    mutating func requestNewKey(afterTerm term: UInt32, endsSessions: Bool) {
         request = Request(afterTerm: term, endsSessions: endsSessions || request?.endsSessions == true)
     }
 
-    /// Every node has the keys of `term`, from which `seed` follows.
+    /// Fulfils a pending request. Called once every node has the keys of `term`, from which `seed` is derived.
     mutating func introduce(seed: [UInt8], of term: UInt32) {
         guard let request, term > request.afterTerm else { return }
         let key = Key(number: current.number + 1, seed: seed)
@@ -51,7 +56,7 @@ package struct SessionKeys: Equatable, Sendable {
         if request.endsSessions { (current, retired) = (key, []) } else { next = key }
     }
 
-    /// Every node knows ``next``.
+    /// Starts signing with ``next``. Called once every node knows it.
     mutating func switchToNext(at now: Timestamp) {
         guard let key = next else { return }
         retired.removeAll { $0.signedUntil.adding(milliseconds: Self.sessionSecondsMax * 1_000) < now }
@@ -60,7 +65,7 @@ package struct SessionKeys: Equatable, Sendable {
     }
 }
 
-/// `format | current | next | retired | request`
+/// The encoding: `format | current | next | retired | request`.
 extension SessionKeys {
     private static let format: UInt8 = 1
 
@@ -110,7 +115,7 @@ extension StateKeys {
 }
 
 extension StateStore {
-    /// - Returns: The keys, and what the state that shows them has applied.
+    /// - Returns: The keys, and the applied index of the state that they were read from.
     package func sessionKeys() throws -> (keys: SessionKeys, appliedIndex: UInt64) {
         try environment.read { txn in (try sessionKeys(in: txn), try position(in: txn).appliedIndex) }
     }

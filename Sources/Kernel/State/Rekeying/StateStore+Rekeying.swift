@@ -2,7 +2,8 @@ import ByteCodec
 import Keyring
 import LMDB
 
-/// An entry of the log under keys that are retired, and gone from this node. It changes nothing, as on a node that can still open it.
+/// Thrown for a log entry whose keys are retired and already destroyed on this node. The entry has no effect, just as
+/// on a node that can still decrypt it.
 struct RetiredEntry: Error {}
 
 extension StateKeys {
@@ -12,14 +13,14 @@ extension StateKeys {
 extension StateStore {
     package func rekeying() throws -> Rekeying { try environment.read { txn in try rekeying(in: txn) } }
 
-    /// How many rows lie before that place, and how many there are.
-    package func progress(at place: SweepPlace) throws -> (done: Int, total: Int) {
+    /// Returns the number of rows before the cursor, and the total number of rows.
+    package func progress(at cursor: SweepCursor) throws -> (done: Int, total: Int) {
         try environment.read { txn in
             var (done, total) = (0, 0)
             for (table, rule) in schema.sweeps where rule.countsAsProgress {
                 let count = try tables[table].raw.count(in: txn)
                 total += count
-                if rule.number <= place.table { done += rule.number == place.table ? min(count, Int(place.rowCount)) : count }
+                if rule.number <= cursor.table { done += rule.number == cursor.table ? min(count, Int(cursor.rowCount)) : count }
             }
             return (done, total)
         }
@@ -32,9 +33,9 @@ extension StateStore {
         return state
     }
 
-    /// Tells the keyring which keys a state uses that was just opened.
-    func useKeysOfState() throws { keyring.use(term: try environment.read { txn in try position(in: txn).keyTerm }) }
+    /// Sets the keyring's current term to that of a newly opened state.
+    func activateStoredKeyTerm() throws { keyring.use(term: try environment.read { txn in try position(in: txn).keyTerm }) }
 
-    /// Whether the committed state has retired the key of an entry. A node destroys no key before that.
+    /// Whether the committed state has retired the key of an entry. A node never destroys a key before that.
     func isRetired(entry sealed: [UInt8]) throws -> Bool { try Keyring.term(ofWrapped: sealed.span.bytes) ?? .max < rekeying().oldestTerm }
 }

@@ -1,38 +1,39 @@
 package import LMDB
 
-/// How the rows of one table, and the keys that are wrapped inside them, come under the keys in use.
+/// Describes how the sweep rewraps one table's rows, and the keys inside them, under the current keys.
 package struct SweepRule: Sendable {
-    /// Part of `apply`. Returns its ``SweepEffort``. An error of the keyring or of a codec stops the sweep at this row.
+    /// Rewraps one row as part of `apply`, and returns its cost in ``SweepCost`` units. A keyring or codec error stops
+    /// the sweep at this row.
     package typealias Rewrap = @Sendable (SweptRow, inout Transition, inout WriteTransaction) throws -> Int
-    /// Words for a row that does not open, for the operator. They are stored. Nil leaves it at the name of the table.
-    package typealias NameRow = @Sendable (_ key: [UInt8], StateStore, borrowing WriteTransaction) -> String?
+    /// Describes a row that cannot be decrypted, for the operator. The text is stored in the state. Nil falls back to
+    /// the table's name.
+    package typealias DescribeRow = @Sendable (_ key: [UInt8], StateStore, borrowing WriteTransaction) -> String?
 
     let number: SweptTable
-    let letsReadsPass: Bool
+    let allowsConcurrentReads: Bool
     let countsAsProgress: Bool
-    let nameRow: NameRow?
+    let describeRow: DescribeRow?
     let rewrap: Rewrap
 
-    /// - Parameters:
-    ///   - letsReadsPass: See ``CommandEffects/Commit/behindReads``.
-    ///   - countsAsProgress: False if the work on its rows is done with those of another table.
-    package init(_ number: SweptTable, letsReadsPass: Bool = false, countsAsProgress: Bool = true, nameRow: NameRow? = nil, rewrap: @escaping Rewrap)
+    /// - Parameter allowsConcurrentReads: See ``CommandEffects/CommitMode/concurrentWithReads``.
+    /// - Parameter countsAsProgress: False if the table's rows are processed together with those of another table.
+    package init(_ number: SweptTable, allowsConcurrentReads: Bool = false, countsAsProgress: Bool = true, describeRow: DescribeRow? = nil, rewrap: @escaping Rewrap)
     {
         self.number = number
-        self.letsReadsPass = letsReadsPass
+        self.allowsConcurrentReads = allowsConcurrentReads
         self.countsAsProgress = countsAsProgress
-        self.nameRow = nameRow
+        self.describeRow = describeRow
         self.rewrap = rewrap
     }
 
-    /// For sealed rows with no key inside.
-    package static func sealed(_ number: SweptTable, letsReadsPass: Bool = false) -> SweepRule {
-        SweepRule(number, letsReadsPass: letsReadsPass) { row, transition, txn in try transition.reseal(row, in: &txn).effort }
+    /// The rule for sealed rows that contain no wrapped keys.
+    package static func sealed(_ number: SweptTable, allowsConcurrentReads: Bool = false) -> SweepRule {
+        SweepRule(number, allowsConcurrentReads: allowsConcurrentReads) { row, transition, txn in try transition.reseal(row, in: &txn).effort }
     }
 
-    /// For sealed rows with wrapped keys inside.
+    /// The rule for sealed rows that contain wrapped keys.
     ///
-    /// - Parameter renew: Gives the opened row with its keys under the keys in use.
+    /// - Parameter renew: Returns the decrypted row with its keys rewrapped under the current keys.
     package static func sealed(
         _ number: SweptTable, renewingKeys renew: @escaping @Sendable (_ plaintext: [UInt8], _ key: [UInt8], Transition) throws -> [UInt8]
     ) -> SweepRule {
@@ -40,18 +41,19 @@ package struct SweepRule: Sendable {
     }
 }
 
-/// A row that the sweep has come to, as it is stored.
+/// The row that the sweep is visiting, in its stored form.
 package struct SweptRow {
     package let table: StateTable
     package let key: [UInt8]
     package let bytes: [UInt8]
 }
 
-/// What work counts, in about microseconds. Clients wait during a step of the sweep, and these numbers decide in `apply` where it ends.
-package enum SweepEffort {
-    static let step = 4_000
-    package static let look = 1
-    static let row = 4
-    package static let key = 15
+/// Estimated costs, roughly in microseconds. Clients wait during a step of the sweep, and `apply` uses these numbers to
+/// decide where the step ends.
+package enum SweepCost {
+    static let stepBudget = 4_000
+    package static let visitRow = 1
+    static let resealRow = 4
+    package static let rewrapKey = 15
     package static let bytesPerUnit = 1_024
 }

@@ -1,17 +1,17 @@
 internal import Keyring
 
-/// A key that a command brings along, wrapped by its proposer under one of the cluster's keys.
+/// A key in a command, which the proposer has wrapped under one of the cluster's keys.
 package struct WrappedKey {
     let term: UInt32
-    /// The sweep finds it there, or later.
-    let place: SweepPlace
+    /// The sweep reaches the key at this position or later.
+    let sweepPosition: SweepCursor
 
-    /// - Parameter key: Of the row that it goes into; empty if that is not known.
-    /// - Returns: Nil for bytes that are under none of the cluster's keys.
+    /// - Parameter key: The key of the row that will hold the wrapped key; empty if unknown.
+    /// - Returns: Nil if the bytes are not wrapped under one of the cluster's keys.
     package init?(_ wrapped: RawSpan, in table: SweptTable, key: [UInt8] = []) {
         guard let term = Keyring.term(ofWrapped: wrapped) else { return nil }
         self.term = term
-        place = SweepPlace(table: table, key: key)
+        sweepPosition = SweepCursor(table: table, key: key)
     }
 
     package static func all(_ wrapped: [[UInt8]], in table: SweptTable, key: [UInt8] = []) -> [WrappedKey] {

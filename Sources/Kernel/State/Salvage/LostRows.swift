@@ -1,6 +1,7 @@
 /// The rows of one table that a salvage could not read.
 package struct LostRows {
-    /// Rows of unknown keys may be lost between these two, which were read. Nil is the table's edge.
+    /// A range between two readable rows, in which rows with unknown keys may be lost. Nil stands for the start or end
+    /// of the table.
     struct Gap {
         var after: [UInt8]?
         var before: [UInt8]?
@@ -12,14 +13,14 @@ package struct LostRows {
 
     package var isEmpty: Bool { keys.isEmpty && gaps.isEmpty }
 
-    /// Whether a row that is not there now may have been there.
+    /// Whether a missing row with this key may be among the lost rows.
     package func mayInclude(_ key: [UInt8]) -> Bool {
         keys.contains(key)
             || gaps.contains { $0.after?.lexicographicallyPrecedes(key) ?? true && $0.before.map(key.lexicographicallyPrecedes) ?? true }
     }
 }
 
-/// Follows the reading of one table, and notes the gaps between the rows that are kept.
+/// Records the gaps between the kept rows while one table is being read.
 struct GapTracker {
     private(set) var keptCount: UInt64 = 0
     private var gaps: [LostRows.Gap] = []
@@ -34,7 +35,8 @@ struct GapTracker {
         keptCount += 1
     }
 
-    /// - Parameter isComplete: What the source's counts or checksums say; nil if it has none.
+    /// - Parameter isComplete: Whether the source's counts or checksums show that every row was read; nil if it has
+    ///   neither.
     func finish(isComplete: Bool?) -> LostRows {
         let found = gaps + (isInGap ? [LostRows.Gap(after: lastKey)] : [])
         guard let isComplete else { return LostRows(gaps: found) }

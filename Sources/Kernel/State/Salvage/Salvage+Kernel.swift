@@ -4,16 +4,17 @@ package import LMDB
 import Raft
 
 extension Salvage {
-    /// The step for the kernel's tables.
+    /// The salvage step for the kernel's tables.
     func salvageKernel() throws {
         let tables = store.tables
         try clear(tables.proposalOrder)
-        reportRows(of: tables.accessKeys, content: "access keys of account roots ('conclave account root-key' makes a new one)")
-        reportRows(of: tables.audit, content: "audit anchors and pending audit records")
-        reportRows(of: tables.cluster, content: "cluster settings (audit switch, seals, snapshot schedule, identity providers, trusted pods)")
+        reportLostRows(of: tables.accessKeys, content: "access keys of account roots ('conclave account root-key' makes a new one)")
+        reportLostRows(of: tables.audit, content: "audit anchors and pending audit records")
+        reportLostRows(of: tables.cluster, content: "cluster settings (audit switch, seals, snapshot schedule, identity providers, trusted pods)")
         try recreateAccountRows()
         try store.environment.write { txn in
-            // The keyring shows which keys exist. Without this row a rotation would reuse their terms.
+            // Rebuilds a lost rotation row from the keyring's terms. Without the row, a rotation would reuse those
+            // terms.
             guard try !tables.cluster.raw.contains(StateKeys.rekeying.span.bytes, in: txn), store.keyring.terms.upperBound > 1 else { return }
             var rekeying = Rekeying()
             (rekeying.oldestTerm, rekeying.newestTerm) = (store.keyring.terms.lowerBound, store.keyring.terms.upperBound)
@@ -23,18 +24,19 @@ extension Salvage {
         }
     }
 
-    /// An account's row holds nothing but its date, so a lost one is made again from the rows that name the account.
+    /// Recreates lost account rows from the rows that refer to the account. An account's row holds only its creation
+    /// date.
     private func recreateAccountRows() throws {
         var accounts = Set(try store.accessKeys().map(\.account))
-        func note(_ key: [UInt8]) {
+        func collectAccount(_ key: [UInt8]) {
             if let account = AccountID(rawValue: key.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }) { accounts.insert(account) }
         }
-        lost(store.tables.accounts).keys.forEach(note)
-        try update(store.tables.identities) { key, _ in note(key) }
+        lost(store.tables.accounts).keys.forEach(collectAccount)
+        try update(store.tables.identities) { key, _ in collectAccount(key) }
         try store.environment.write { txn in for account in accounts { try recreateAccountRow(account, in: &txn) } }
     }
 
-    /// Makes an account's row again if it is lost.
+    /// Recreates an account's row if it is lost.
     package func recreateAccountRow(_ account: AccountID, in txn: inout WriteTransaction) throws {
         let key = StateKeys.account(account).array
         guard try !store.tables.accounts.raw.contains(key.span.bytes, in: txn) else { return }
@@ -43,7 +45,8 @@ extension Salvage {
 
     /// Gives a state that has lost its ``ClusterRecord`` a new certificate authority.
     package func replaceAuthority(pem: String, sealedKey: [UInt8], at time: Timestamp) throws {
-        // Far above the known ids, since the newest nodes may be lost too, and an id is never used twice.
+        // If node rows are lost, skips far past the known IDs: the newest nodes may be among them, and an ID must never
+        // be reused.
         let next = NodeID((try store.nodes().last?.id.raw ?? 0) + (lost(store.tables.nodes).isEmpty ? 1 : 1_000))
         let record = ClusterRecord(
             region: store.scope.region, createdAt: time, authorityPEM: pem, sealedAuthorityKey: sealedKey, nextNodeID: next, generation: 1)

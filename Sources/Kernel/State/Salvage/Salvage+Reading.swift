@@ -1,28 +1,29 @@
 import Keyring
 import LMDB
 
-/// Copies the rows of a damaged source that can be trusted.
+/// Copies the trustworthy rows from a damaged source.
 extension Salvage {
-    /// A longer row is not searched for a flipped bit: that takes time in the square of its length.
+    /// Longer values are not searched for a flipped bit, since the search takes time quadratic in their length.
     private static let correctedByteCountMax = 8_192
-    /// After so many failed searches the damage is not one of single bits.
+    /// After this many failed searches, the damage is assumed to be worse than single bit flips.
     private static let failedCorrectionsMax = 20
 
     /// Reads the state file of a stopped node.
     ///
-    /// - Throws: ``StateDamage`` if not even its header can be read; `LMDBError`.
+    /// - Throws: ``StateDamage`` if even the file's header is unreadable; `LMDBError`.
     package func read(stateDirectory path: String) throws {
         let reader = try StateDamage.translating { try FileReader.salvaging(path) }
         let writer = BatchWriter(store)
-        // A damaged name makes a table look empty, and only checksums tell which.
-        let hasStrayTable = !reader.hasChecksums && reader.filledTables.contains { store.schema.table(named: $0) == nil }
+        // A damaged table name makes that table look empty. Without checksums, any empty table could be the affected
+        // one.
+        let hasStrayTable = !reader.hasChecksums && reader.nonEmptyTables.contains { store.schema.table(named: $0) == nil }
         for table in store.schema.tables where table !== TableDescription.meta {
-            if hasStrayTable, !reader.filledTables.contains(table.name) {
+            if hasStrayTable, !reader.nonEmptyTables.contains(table.name) {
                 lostRows[table.name] = GapTracker().finish(isComplete: false)
                 continue
             }
             let isIntact = try reader.salvageRows(of: table.name, skip: {}) { _, _ in }
-            // Tells exactly which rows there should be, also where an older page has come back.
+            // The checksum mirror lists exactly the rows that should exist, even where a stale page has reappeared.
             var expected = isIntact == false ? try reader.mirror(of: table.name) : nil
             var (tracker, failures, hasUnreadRows) = (GapTracker(), 0, false)
             _ = try reader.salvageRows(of: table.name, skip: { tracker.skip() }) { key, value in
@@ -46,12 +47,12 @@ extension Salvage {
         try repair(storedPosition: isMetaIntact == false ? nil : stored)
     }
 
-    /// Where the cluster of a backup is. Its header is authentic.
+    /// Returns the partition and region of a backup's cluster, from its authenticated header.
     package static func scope(of backup: Backup) throws -> ARNScope {
         try SnapshotReader(path: backup.path, offset: backup.imageOffset, keyring: backup.keyring).head.header.scope
     }
 
-    /// Reads a backup that was altered or cut short, or that holds a damaged state.
+    /// Reads a backup that was altered or truncated, or that holds a damaged state.
     package func read(_ backup: Backup) throws {
         let reader = try SnapshotReader(path: backup.path, offset: backup.imageOffset, keyring: backup.keyring)
         try store.schema.checkTables(ofSnapshot: reader.tables)
@@ -59,14 +60,15 @@ extension Salvage {
         let writer = BatchWriter(store)
         var trackers = Array(repeating: GapTracker(), count: tables.count)
         var (current, failures, isInGap, stored) = (0, 0, false, MachinePosition?.none)
-        // A gap may reach from one table to a later one.
+        // A gap may span several tables.
         func closeGap(at number: Int) {
             if isInGap { for spanned in min(current, number)...max(current, number) { trackers[spanned].skip() } }
             (current, isInGap) = (number, false)
         }
         let counts = try reader.salvageRows(skip: { isInGap = true }) { number, key, value, isAuthentic in
             let table = tables[number]
-            // Of the rows without a seal, only values and indexes may come from an altered frame: the steps check or rebuild those.
+            // Among unsealed rows, only values and indexes are accepted from an altered frame, since the salvage steps
+            // check or rebuild those.
             let isCheckedLater = table.isSealed || !table.isMirrored && table !== TableDescription.meta
             guard isAuthentic || isCheckedLater, let row = authenticated(key, value, of: table, failures: &failures) else {
                 isInGap = true
@@ -86,14 +88,15 @@ extension Salvage {
         try repair(storedPosition: stored)
     }
 
-    /// - Returns: The row, with one flipped bit put right if its seal shows which. Nil for a sealed row that does not open.
+    /// - Returns: The row, with a single flipped bit corrected if that makes it authenticate. Nil for a sealed row that
+    ///   cannot be decrypted.
     private func authenticated(
         _ key: RawSpan, _ value: RawSpan, of table: TableDescription, failures: inout Int
     ) -> (key: [UInt8], value: [UInt8])? {
         guard (1...RawTable.keyByteCountMax).contains(key.byteCount) else { return nil }
         var (key, value, plaintext) = (key.array, value.array, [UInt8]())
         guard table.isSealed else { return (key, value) }
-        func opens() -> Bool { (try? store.keyring.openRecord(value.span.bytes, table: table.name, key: key.span.bytes, into: &plaintext)) != nil }
+        func decrypts() -> Bool { (try? store.keyring.openRecord(value.span.bytes, table: table.name, key: key.span.bytes, into: &plaintext)) != nil }
         func flip(_ bit: Int) {
             if bit / 8 < key.count { key[bit / 8] ^= 1 << (bit % 8) } else { value[bit / 8 - key.count] ^= 1 << (bit % 8) }
         }
@@ -101,13 +104,13 @@ extension Salvage {
             guard failures < Self.failedCorrectionsMax else { return false }
             for bit in 0..<8 * (key.count + (value.count <= Self.correctedByteCountMax ? value.count : 0)) {
                 flip(bit)
-                if opens() { return true }
+                if decrypts() { return true }
                 flip(bit)
             }
             failures += 1
             return false
         }
-        guard opens() || correct() else { return nil }
+        guard decrypts() || correct() else { return nil }
         revisionMax = max(revisionMax, store.keyring.recordRevision(value.span.bytes) ?? 0)
         keyTermMax = max(keyTermMax, Keyring.term(ofRecord: value.span.bytes) ?? 1)
         return (key, value)

@@ -2,28 +2,28 @@ import ByteCodec
 import Keyring
 package import LMDB
 
-/// Builds a sound state from the readable rows of a damaged one, and lists what is lost. Belongs to one thread.
+/// Builds a consistent state from the readable rows of a damaged one, and lists what is lost. Not thread-safe.
 ///
-/// First the rows are copied. Then each capability's ``Step`` makes its tables agree again, and takes away every right that a lost row may have
-/// denied. The new state has the newest level, and needs a new log.
+/// First the rows are copied. Then each capability's ``Step`` makes its tables consistent again, and revokes every
+/// permission that a lost row may have denied. The new state has the newest feature level, and needs a new log.
 package final class Salvage {
-    /// May run twice, and must then change nothing more.
+    /// Must be idempotent, since it may run twice.
     package typealias Step = @Sendable (Salvage) throws -> Void
 
     package struct Loss: Hashable, Encodable, Sendable {
-        /// Such as an ARN.
+        /// The affected object, such as an ARN.
         package let subject: String
-        /// What is lost and what was done about it, as a clause.
+        /// A clause that says what was lost and what was done about it.
         package let text: String
     }
 
     package let store: StateStore
     package private(set) var losses: [Loss] = []
-    /// The numbers of the resources, and of the appended rows, that the steps so far have kept.
+    /// The numbers of the resources, and below of the appended rows, that the steps have kept so far.
     package var resourceNumbers: Set<UInt64> = []
     package var valueNumbers: Set<UInt64> = []
 
-    /// Whether the state is known to stand at ``position``, so that entries of its log can follow.
+    /// Whether ``position`` is known to be exact, so that later log entries can be replayed.
     private(set) var hasPosition = false
     var position = MachinePosition.initial
     var lostRows: [String: LostRows] = [:]
@@ -33,12 +33,12 @@ package final class Salvage {
     private var reported: Set<Loss> = []
     private var finalSteps: [() throws -> Void] = []
 
-    /// - Parameter store: A new, empty one.
+    /// - Parameter store: A new, empty store.
     package init(into store: StateStore) { self.store = store }
 
-    /// Runs the steps on the rows that were copied.
+    /// Runs the steps on the copied rows.
     ///
-    /// - Parameter storedPosition: What the source says of itself; nil if that is lost.
+    /// - Parameter storedPosition: The position that the source has stored; nil if it is lost.
     func repair(storedPosition: MachinePosition?) throws {
         if let stored = storedPosition, stored.appliedIndex >= revisionMax, store.keyring.terms.contains(stored.keyTerm),
             max(stored.appliedIndex, stored.appliedTerm, stored.nextResourceNumber, stored.nextValueNumber) < 1 << 48
@@ -51,8 +51,8 @@ package final class Salvage {
         try store.environment.write { txn in
             try store.setPosition(position, in: &txn)
             try store.setLevel(.newest, in: &txn)
-            // Migrations pass over rows that have their new layout.
-            if !store.migrations.isEmpty { try store.setMigration(Migration.Progress(number: 0), in: &txn) }
+            // Restarting the migrations is safe, since they skip rows that already have the new layout.
+            if !store.migrations.isEmpty { try store.setMigrationProgress(Migration.Progress(number: 0), in: &txn) }
         }
         try runSteps()
     }
@@ -68,7 +68,7 @@ package final class Salvage {
 
     // MARK: The log
 
-    /// The last entry that the state includes. Nil if that is not known, and then no entry can be replayed.
+    /// The last log entry that the state includes. Nil if it is unknown, in which case no entry can be replayed.
     package var lastEntry: (index: UInt64, term: UInt64)? { hasPosition ? (position.appliedIndex, position.appliedTerm) : nil }
 
     /// Applies an entry of the source's log that its state had not committed.
@@ -76,7 +76,7 @@ package final class Salvage {
         do {
             let mutation = try store.openMutation(entry)
             let outcome = try store.environment.write { txn in try store.apply(mutation, at: index, term: term, in: &txn) }
-            // Other refusals are most likely those that the client got.
+            // Other refusals are not reported, since the client most likely got the same one.
             if outcome == .failed(.accessChanged), !losses.isEmpty { report("log entry \(index)", "was not applied, because rights have changed") }
         } catch is RetiredEntry {
             return
@@ -85,9 +85,10 @@ package final class Salvage {
         }
     }
 
-    /// Call it last. After a replay it runs the steps again: an entry may have given a right back, or refer to something that is lost.
+    /// Call this last. After a replay it reruns the steps, since an entry may have restored a permission, or may refer
+    /// to something that is lost.
     package func finish() throws {
-        // Until now these kept a proposal that stands twice in the log from being applied twice.
+        // These rows were needed only during the replay, to keep a duplicate proposal from being applied twice.
         try clear(store.tables.proposals)
         let replayed = try store.environment.read { txn in try store.position(in: txn) }
         guard exchange(&position, with: replayed) != replayed else { return }
@@ -103,19 +104,19 @@ package final class Salvage {
         if reported.insert(loss).inserted { losses.append(loss) }
     }
 
-    /// Reports the lost rows of a table that no step can name better.
+    /// Reports a table's lost rows by key, for tables that no step can describe more precisely.
     ///
-    /// - Parameter content: What the table holds, in words.
-    package func reportRows(of table: StateTable, content: String) {
+    /// - Parameter content: A description of what the table holds.
+    package func reportLostRows(of table: StateTable, content: String) {
         let lost = lost(table)
         for key in lost.keys.sorted(by: { $0.lexicographicallyPrecedes($1) }) { report(content, "the entry \(StateKeys.describe(key)) is lost") }
         if !lost.gaps.isEmpty { report(content, "entries of unknown names may be lost") }
     }
 
-    /// Runs `body` when all capabilities have noted their numbers.
+    /// Runs `body` after all capabilities have recorded their resource and value numbers.
     package func afterAllSteps(_ body: @escaping () throws -> Void) { finalSteps.append(body) }
 
-    /// Visits the rows of a table, some in each transaction. `body` may change any row.
+    /// Visits the rows of a table in batches, one transaction per batch. `body` may change any row.
     package func update(_ table: StateTable, _ body: (_ key: [UInt8], inout WriteTransaction) throws -> Void) throws {
         var start = Start<[UInt8]>.edge
         while true {

@@ -1,17 +1,18 @@
 internal import ByteCodec
 
-/// All that the replicated state consists of: the kernel's commands and tables, and those of each capability. Made once, at the start.
+/// The definition of the replicated state: the commands and tables of the kernel and of each capability. Created once,
+/// at startup.
 package final class Schema: Sendable {
-    /// In the order of snapshots.
+    /// All tables, in snapshot order.
     package let tables: [TableDescription]
-    /// In the order of their capabilities, which feeds the state hash.
+    /// In the order of their capabilities. This order affects the state hash.
     package let observers: [any StateObserver]
     package let refusals: [any StateRefusal.Type]
-    /// The tables with anything under the cluster's keys, in the order of the sweep.
+    /// The tables that hold data under the cluster's keys, in sweep order.
     let sweeps: [(table: TableDescription, rule: SweepRule)]
-    /// The numbers at which the sweep can stand: those of ``sweeps``, and that of ``SweepPlace/start``.
+    /// The table numbers that the sweep's position can have: those of ``sweeps``, and that of ``SweepCursor/start``.
     let sweptTables: Set<SweptTable>
-    /// By level.
+    /// Sorted by level.
     let migrations: [Migration]
     let pairedClusters: (any PairedClusters)?
     /// In the order of their capabilities.
@@ -22,15 +23,15 @@ package final class Schema: Sendable {
     let refusalDecoders: TagDecoders<any StateRefusal>
     private let contexts: [any AnyObject & Sendable]
 
-    /// - Precondition: No tag, and no name, place or sweep number of a table, stands twice.
+    /// - Precondition: Tags are unique, as are the tables' names, snapshot orders and sweep numbers.
     package init(_ capabilities: [StateDescription]) {
         let all = [.kernel] + capabilities
-        tables = all.flatMap(\.tables).sorted { $0.place < $1.place }
+        tables = all.flatMap(\.tables).sorted { $0.snapshotOrder < $1.snapshotOrder }
         sweeps = tables.compactMap { table in table.sweep.map { (table, $0) } }.sorted { $0.rule.number < $1.rule.number }
-        precondition(Set(tables.map(\.name)).count == tables.count, "two tables have one name")
-        precondition(Set(tables.map(\.place)).count == tables.count, "two tables have one place in snapshots")
-        precondition(Set(sweeps.map(\.rule.number)).count == sweeps.count, "two tables have one number in the sweep")
-        sweptTables = Set(sweeps.map(\.rule.number) + [SweepPlace.start.table])
+        precondition(Set(tables.map(\.name)).count == tables.count, "two tables have the same name")
+        precondition(Set(tables.map(\.snapshotOrder)).count == tables.count, "two tables have the same snapshot order")
+        precondition(Set(sweeps.map(\.rule.number)).count == sweeps.count, "two tables have the same sweep number")
+        sweptTables = Set(sweeps.map(\.rule.number) + [SweepCursor.start.table])
         migrations = all.flatMap(\.migrations).sorted { $0.level < $1.level }
         observers = all.flatMap(\.observers)
         pairedClusters = observers.lazy.compactMap { $0 as? any PairedClusters }.first
@@ -45,7 +46,7 @@ package final class Schema: Sendable {
         for type in all.flatMap(\.commands) where type != RekeyCommand.self {
             commands.add(type.tags) { tag, reader throws(DecodingFailure) in try type.init(tag: tag, from: &reader) }
         }
-        // A step of the sweep names a table, and only the schema knows which there are.
+        // A sweep command names a table, which only the schema can validate.
         commands.add(RekeyCommand.tags) { [sweptTables] tag, reader throws(DecodingFailure) in
             let command = try RekeyCommand(tag: tag, from: &reader)
             if case .sweep(let table) = command, !sweptTables.contains(table) { throw .unknownValue }
@@ -58,10 +59,10 @@ package final class Schema: Sendable {
         (commandDecoders, answerDecoders, refusalDecoders) = (commands, answers, failures)
     }
 
-    /// The context that a capability's ``StateDescription`` has brought.
+    /// Returns the context of the given type that a capability's ``StateDescription`` has supplied.
     package func context<Context: AnyObject>(_: Context.Type) -> Context {
         for context in contexts where type(of: context) == Context.self { return unsafeDowncast(context, to: Context.self) }
-        preconditionFailure("no description has brought a \(Context.self)")
+        preconditionFailure("no state description supplies a \(Context.self)")
     }
 
     /// Refuses a snapshot with a table that this program does not know, and so could not install.

@@ -10,10 +10,10 @@ package struct StateDescription: Sendable {
     let salvage: Salvage.Step?
     let overdue: OverdueDeletion.Lister?
 
-    /// - Parameters:
-    ///   - context: What the capability's own rules need of the running program; see ``Schema/context(_:)``.
-    ///   - salvage: Makes the capability's rows agree again when some are lost.
-    ///   - overdue: For a capability with scheduled deletions. Its leader task must respect ``StateStore/deletionHold(at:)``.
+    /// - Parameter context: What the capability's rules need from the running program; see ``Schema/context(_:)``.
+    /// - Parameter salvage: Makes the capability's rows consistent again when some are lost.
+    /// - Parameter overdue: Lists overdue deletions, for a capability that schedules deletions. Its leader task must
+    ///   respect ``StateStore/deletionHold(at:)``.
     package init(
         commands: [any StateCommand.Type] = [], answers: [any StateAnswer.Type] = [], refusals: [any StateRefusal.Type] = [],
         tables: [TableDescription] = [], migrations: [Migration] = [], observers: [any StateObserver] = [],
@@ -30,7 +30,7 @@ package struct StateDescription: Sendable {
         self.overdue = overdue
     }
 
-    /// Of a capability without state.
+    /// The description of a capability without state.
     package static let none = StateDescription()
 
     static let kernel = StateDescription(

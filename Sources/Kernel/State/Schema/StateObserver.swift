@@ -1,30 +1,33 @@
 package import LMDB
 
-/// A moment in one of the kernel's commands at which capabilities may have rows of their own to look at.
+/// An event during a kernel command, at which capabilities may need to check or update their own rows.
 package enum StateEvent: Sendable {
-    /// Identities of the mutation's account are about to change, other than their dates of use. Nothing is written yet: an observer may refuse.
+    /// The identities of the mutation's account are about to change, other than in their last-used times. Nothing is
+    /// written yet, so an observer may refuse.
     case accountWillChange
-    /// The mutation's account was made, or its identities or root keys have changed.
+    /// The mutation's account was created, or its identities or root keys have changed.
     case accountChanged
-    /// Tokens that would let a stranger in, and that nobody has used, must stop working.
+    /// Unused tokens that would admit an unauthenticated party must be revoked.
     case unusedTokensRevoked
-    /// The state comes from a snapshot, and the cluster that saved it may live on. ``refounded(isRestored:)`` follows.
+    /// The state was restored from a snapshot, and the original cluster may still be running.
+    /// ``refounded(isRestored:)`` follows.
     case restored
-    /// One node is the whole cluster from now on, after a restore or the loss of a majority.
+    /// The cluster now consists of a single node, after a restore or the loss of a quorum.
     case refounded(isRestored: Bool)
 }
 
-/// Keeps a capability's rows in line with the kernel's.
+/// Keeps a capability's rows consistent with the kernel's.
 package protocol StateObserver: Sendable {
-    /// Part of `apply`, and bound by its rules.
-    func follow(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws
+    /// Runs as part of `apply`, so it must follow the same rules, such as determinism.
+    func handle(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws
 
-    /// Takes the original's authority from a state that was just installed from a snapshot; see ``StateStore/separateFromOriginal()``.
+    /// Removes a newly restored state's ability to act as the original cluster; see
+    /// ``StateStore/separateFromOriginal()``.
     func separateFromOriginal(_ store: StateStore, in txn: inout WriteTransaction) throws
 }
 
 extension Transition {
-    mutating func announce(_ event: StateEvent, in txn: inout WriteTransaction) throws {
-        for observer in store.schema.observers { try observer.follow(event, in: &self, &txn) }
+    mutating func notifyObservers(_ event: StateEvent, in txn: inout WriteTransaction) throws {
+        for observer in store.schema.observers { try observer.handle(event, in: &self, &txn) }
     }
 }

@@ -1,8 +1,8 @@
 package import ByteCodec
 
-/// A value that is stored behind a tag, by which a ``Schema`` finds its type again: a command, an answer or a refusal.
+/// A command, answer or refusal that is encoded with a leading tag, from which a ``Schema`` determines its type.
 package protocol TaggedValue: Equatable, Sendable {
-    /// The tags that the encodings of this type begin with. One above 255 takes two bytes. Numbers are never reused.
+    /// The tags that encodings of this type start with. A tag above 255 takes two bytes. Numbers are never reused.
     static var tags: [Int] { get }
 
     /// Reads what follows the tag, which is one of ``tags``.
@@ -16,7 +16,7 @@ extension TaggedValue {
     func isEqual(to other: any TaggedValue) -> Bool { self == other as? Self }
 }
 
-/// What a capability's command answers; see ``Outcome/answer(_:)``.
+/// The result of a capability's command; see ``Outcome/answer(_:)``.
 package protocol StateAnswer: TaggedValue {}
 
 /// Why a capability refuses a command or a query; see ``StoreFailure/refusal(_:)``.
@@ -34,7 +34,7 @@ struct TagDecoders<Value>: Sendable {
 
     mutating func add(_ tags: [Int], _ decode: @escaping Decode) {
         for tag in tags {
-            precondition(taken.insert(tag).inserted, "the tag \(tag) stands twice for \(Value.self)")
+            precondition(taken.insert(tag).inserted, "the tag \(tag) is registered twice for \(Value.self)")
             decoders[tag] = decode
         }
     }

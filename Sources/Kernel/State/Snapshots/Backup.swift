@@ -1,18 +1,19 @@
 internal import Files
 package import Keyring
 
-/// A backup of a cluster in one file: its keys, as they lie on the disks of its nodes, and an image of its state.
+/// A cluster's backup in one file: its keyrings, as stored on its nodes' disks, and an image of its state.
 ///
 ///     "conclave-backup-2\n" | length (4) | keyring file | ... | 0 (4) | image
 ///     "conclave-backup-1\n" | length (4) | keyring file | image
 ///
-/// The keys are wrapped, so nothing in it opens without the seal key of one of those nodes. The first is the one that saved it; while it knows of no
-/// other, it writes the second form, which earlier releases read. Safe from any thread.
+/// The keys are wrapped, so nothing can be decrypted without the seal key of one of those nodes. The first keyring is
+/// that of the node that saved the backup. If that node knows no other seal, it writes the single-keyring format, which
+/// earlier releases can read. Thread-safe.
 package struct Backup: Sendable {
     static let magic = [UInt8]("conclave-backup-1\n".utf8)
-    static let magicOfMany = [UInt8]("conclave-backup-2\n".utf8)
+    static let multiKeyringMagic = [UInt8]("conclave-backup-2\n".utf8)
     private static let lengthByteCount = 4
-    /// Longest keyring file, in bytes.
+    /// The maximum size of a keyring file, in bytes.
     private static let keyringByteCountMax = 4 << 20
     private static let keyringsMax = 10_000
 
@@ -21,7 +22,7 @@ package struct Backup: Sendable {
     package let keyring: Keyring
     let imageOffset: Int
 
-    /// Opens the keys, which are authentic; nothing is known about the rest of the file.
+    /// Unwraps and authenticates the keys. The rest of the file is not verified.
     ///
     /// - Throws: ``SnapshotError``; `KeyringError`: `wrongSeal`, or `notAuthentic` for keys that were altered.
     package init(path: String, seal: SealKey) throws {
@@ -29,12 +30,12 @@ package struct Backup: Sendable {
         self.init(path: path, keyring: try Self.open(keyrings, from: path, seal), imageOffset: offset)
     }
 
-    /// The same for whoever has the cluster's keys already, and so needs no seal of the node that saved it.
+    /// Opens a backup for a caller that already has the cluster's keys, and so needs no seal key.
     ///
-    /// - Throws: ``SnapshotError``; ``SnapshotError/foreign(what:found:expected:)`` for one of another cluster.
+    /// - Throws: ``SnapshotError``; ``SnapshotError/foreign(what:found:expected:)`` for a backup of another cluster.
     package init(path: String, keyring: Keyring) throws(SnapshotError) {
         let (_, offset) = try Self.readKeys(path)
-        // The image's header names its cluster.
+        // Reading the image's header checks that it belongs to this cluster.
         _ = try SnapshotReader(path: path, offset: offset, keyring: keyring)
         self.init(path: path, keyring: keyring, imageOffset: offset)
     }
@@ -45,12 +46,13 @@ package struct Backup: Sendable {
         self.imageOffset = imageOffset
     }
 
-    /// The keyrings in a file, which say what seals open it.
+    /// Returns the file's keyrings, which show the seals that can open it.
     package static func keyrings(path: String) throws -> [SealedKeyring] {
         try readKeys(path).keyrings.compactMap { try? SealedKeyring($0, from: path) }
     }
 
-    /// Opens the one of the seal's node. Of the others, each is under another key, and perhaps under another kind of seal.
+    /// Opens the keyring that matches the seal key. Each keyring is wrapped under a different key, possibly with a
+    /// different kind of seal.
     private static func open(_ keyrings: [[UInt8]], from path: String, _ seal: SealKey) throws(KeyringError) -> Keyring {
         var failure = KeyringError.wrongSeal
         for keys in keyrings {
@@ -59,20 +61,20 @@ package struct Backup: Sendable {
         throw failure
     }
 
-    /// The wrapped keys, and where the image begins.
+    /// Returns the wrapped keyrings, and the offset at which the image starts.
     private static func readKeys(_ path: String) throws(SnapshotError) -> (keyrings: [[UInt8]], imageOffset: Int) {
         let input = try SnapshotInput(path: path)
-        let beginning = try input.read(magic.count)
-        guard beginning == magic || beginning == magicOfMany else { throw .notASnapshot }
+        let fileMagic = try input.read(magic.count)
+        guard fileMagic == magic || fileMagic == multiKeyringMagic else { throw .notASnapshot }
         var keyrings: [[UInt8]] = []
         while keyrings.count < keyringsMax, let keys = try readKeyring(input) {
             keyrings.append(keys)
-            if beginning == magic { break }
+            if fileMagic == magic { break }
         }
         return (keyrings, Int(input.byteCount))
     }
 
-    /// - Returns: Nil behind the last one.
+    /// - Returns: Nil after the last keyring.
     private static func readKeyring(_ input: SnapshotInput) throws(SnapshotError) -> [UInt8]? {
         let length = try input.read(lengthByteCount)
         guard length.count == lengthByteCount else { throw .truncated }
@@ -84,23 +86,23 @@ package struct Backup: Sendable {
         return keys
     }
 
-    /// Reads the whole file, as a restore does, and checks everything in it.
+    /// Reads and verifies the whole file, as a restore does.
     ///
-    /// - Parameter opensRows: False for a reader of single rows, which damage to other rows does not concern.
+    /// - Parameter opensRows: Whether to decrypt every sealed row. Pass false if only some rows will be read, so that
+    ///   damage to others does not matter.
     package func verify(schema: Schema, opensRows: Bool = true) throws(SnapshotError) -> SnapshotSummary {
         try SnapshotFile.verify(try SnapshotReader(path: path, offset: imageOffset, keyring: keyring), schema: schema, opensRows: opensRows)
     }
 
-    /// Passes an image on as a backup, to something that cannot be read back, and checks everything in it on the way.
+    /// Streams an image as a backup to a destination that cannot be read back, and verifies it on the way.
     ///
-    /// - Parameters:
-    ///   - image: Where the image arrives.
-    ///   - output: A pipe, a device, a file that others opened.
-    ///   - seals: Those that open it, besides the keyring's own.
+    /// - Parameter image: The descriptor to read the image from.
+    /// - Parameter output: A pipe, a device, or a file that someone else opened.
+    /// - Parameter seals: The seals that can open the backup, besides the keyring's own.
     package static func send(
         image: CInt, to output: CInt, keyring: Keyring, seals: [RootSeal], schema: Schema
     ) throws(SnapshotError) -> SnapshotSummary {
-        let input = try SnapshotInput(stream: image, copyingTo: output, after: beginning(keyring, seals))
+        let input = try SnapshotInput(stream: image, copyingTo: output, after: preamble(keyring, seals))
         return try SnapshotFile.verify(try SnapshotReader(input, keyring: keyring), schema: schema)
     }
 
@@ -109,65 +111,66 @@ package struct Backup: Sendable {
         try SnapshotReader(path: path, offset: imageOffset, keyring: keyring).readRows(visit)
     }
 
-    /// What stands before the image.
-    fileprivate static func beginning(_ keyring: Keyring, _ seals: [RootSeal]) -> [UInt8] {
+    /// Returns the bytes that precede the image: the magic and the keyrings.
+    fileprivate static func preamble(_ keyring: Keyring, _ seals: [RootSeal]) -> [UInt8] {
         func field(_ bytes: [UInt8]) -> [UInt8] { withUnsafeBytes(of: UInt32(bytes.count).bigEndian) { [UInt8]($0) } + bytes }
         let others = seals.filter { $0 != keyring.rootSeal }
         guard !others.isEmpty else { return magic + field(keyring.encoded) }
-        return magicOfMany + field(keyring.encoded) + others.flatMap { field(keyring.encoded(under: $0)) } + field([])
+        return multiKeyringMagic + field(keyring.encoded) + others.flatMap { field(keyring.encoded(under: $0)) } + field([])
     }
 }
 
 extension StateStore {
-    /// Replaces the whole state by that of a backup; see ``install(snapshot:)``.
+    /// Replaces the whole state with that of a backup; see ``install(snapshot:)``.
     ///
-    /// - Throws: Also ``StateDamage``, after the installation, if an earlier release has saved a damaged state.
+    /// - Throws: Also ``StateDamage``, after the installation, if an earlier release saved a damaged state.
     @discardableResult
     package func install(_ backup: Backup) throws -> SnapshotSummary {
         try checkRows(installedFrom: try install(snapshot: backup.path, offset: backup.imageOffset))
     }
 }
 
-/// Writes a backup, of mode 0600, that gets its name once it has been read back and is whole. Belongs to one thread.
+/// Writes a backup with mode 0600, and gives it its final name only after reading it back and verifying it. Not
+/// thread-safe.
 ///
-/// Until then, and after an error, an older file of that name stays as it is.
+/// Until then, and after an error, an existing file of that name is left untouched.
 package final class BackupWriter {
     private let path: String
     private let output: SnapshotOutput
     private let keyring: Keyring
-    private let beginning: [UInt8]
+    private let preamble: [UInt8]
 
-    /// - Parameter seals: Those that open it, besides the keyring's own.
+    /// - Parameter seals: The seals that can open the backup, besides the keyring's own.
     /// - Throws: ``SnapshotError/file(_:)``.
     package init(path: String, keyring: Keyring, seals: [RootSeal] = []) throws(SnapshotError) {
         self.path = path
         self.keyring = keyring
-        beginning = Backup.beginning(keyring, seals)
+        preamble = Backup.preamble(keyring, seals)
         do throws(FileFailure) {
             output = try SnapshotOutput(path: path)
-            try output.write(beginning)
+            try output.write(preamble)
         } catch { throw .file(error) }
     }
 
-    /// Takes the next bytes of the image.
+    /// Appends the next bytes of the image.
     ///
     /// - Throws: ``SnapshotError/file(_:)``.
     package func write(_ bytes: [UInt8]) throws(SnapshotError) {
         do throws(FileFailure) { try output.write(bytes) } catch { throw .file(error) }
     }
 
-    /// - Parameter seal: Opens the keys of the written file, as a restore would; nil where none is at hand.
-    /// - Throws: As ``Backup/init(path:seal:)`` and ``Backup/verify(schema:)``.
+    /// - Parameter seal: Used to open the written file's keys, as a restore would; nil if no seal key is available.
+    /// - Throws: The errors of ``Backup/init(path:seal:)`` and ``Backup/verify(schema:)``.
     package func finish(seal: SealKey?, schema: Schema) throws -> SnapshotSummary {
         do throws(FileFailure) { try output.synchronize() } catch { throw SnapshotError.file(error) }
         output.dropCache()
         let summary: SnapshotSummary
         do {
             let draft = output.temporaryPath
-            guard try SnapshotInput(path: draft).read(beginning.count) == beginning else { throw SnapshotError.altered(frame: 0) }
+            guard try SnapshotInput(path: draft).read(preamble.count) == preamble else { throw SnapshotError.altered(frame: 0) }
             summary = try (seal.map { try Backup(path: draft, seal: $0) } ?? Backup(path: draft, keyring: keyring)).verify(schema: schema)
         } catch SnapshotError.file(let failure) {
-            // Nobody knows the draft by its path.
+            // Reports the final path, since the user does not know the temporary one.
             throw SnapshotError.file(FileFailure(operation: failure.operation, path: path, errno: failure.errno))
         }
         do throws(FileFailure) { _ = try output.publish() } catch { throw SnapshotError.file(error) }

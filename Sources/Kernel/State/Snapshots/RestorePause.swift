@@ -1,33 +1,34 @@
 internal import ByteCodec
 package import LMDB
 
-/// A restored cluster runs no function and carries out no scheduled deletion until its operator resumes it. The original may still run, and
-/// the restore may have been made to get back exactly what is overdue.
+/// A restored cluster runs no function and performs no scheduled deletion until its operator resumes it. The original
+/// may still be running, and the purpose of the restore may be to recover exactly what is overdue for deletion.
 ///
-/// The pause is one row of the table `cluster`. Only a restore writes it, so whoever has seen no pause will never meet one. That is why no rule of
-/// `apply` asks for it: it is enough that the leader proposes nothing, and that no node hands an invocation to a runner.
+/// The pause is one row of the table `cluster`. Only a restore writes it, so a node that has seen no pause never sees
+/// one later. `apply` therefore need not enforce it: it is enough that the leader proposes nothing, and that no node
+/// hands an invocation to a runner.
 enum RestorePause {
     static let key = ShortBytes { $0.write(raw: "rotationsPaused".utf8.span.bytes) }
-    /// Its format, and nothing else.
+    /// The row's content, which is only its format number.
     static let row: [UInt8] = [1]
-    /// Of the time at which the last pause ended.
+    /// The key of the row that stores when the last pause ended.
     static let resumedKey = ShortBytes { $0.write(raw: "resumedAt".utf8.span.bytes) }
 }
 
 /// The scheduled deletions that must wait after a restore.
 package struct DeletionHold: Sendable {
-    /// What is overdue when the operator resumes gets so many more days.
+    /// The extra days that overdue deletions wait after the operator resumes.
     package static let days = 7
 
-    /// Deletions with a date up to this one wait.
+    /// Deletions scheduled at or before this time are held.
     package let through: Timestamp
-    /// Nil until the operator resumes.
+    /// When the hold ends; nil until the operator resumes.
     package let endsAt: Timestamp?
 }
 
-/// Something that would be deleted, were it not for a ``DeletionHold``.
+/// A resource that would have been deleted if there were no ``DeletionHold``.
 package struct OverdueDeletion: Codable, Sendable {
-    /// Lists at most so many of one capability's resources whose date of deletion is at or before that time.
+    /// Lists up to `limit` of one capability's resources whose deletion date is at or before the given time.
     package typealias Lister = @Sendable (StateStore, Timestamp, _ limit: Int) throws -> [OverdueDeletion]
 
     package enum Kind: String, Codable, Sendable { case secret, parameter, key }
@@ -46,7 +47,7 @@ extension StateStore {
         return try tables.cluster.raw.contains(key.span.bytes, in: txn)
     }
 
-    /// Nil if every deletion that is due may happen.
+    /// Returns the current hold; nil if all due deletions may proceed.
     package func deletionHold(at now: Timestamp) throws -> DeletionHold? {
         try environment.read { txn in
             guard try !areRotationsPaused(in: txn) else { return DeletionHold(through: now, endsAt: nil) }
@@ -60,7 +61,7 @@ extension StateStore {
         }
     }
 
-    /// - Parameter limit: For each capability.
+    /// - Parameter limit: The maximum number of results per capability.
     package func deletions(heldBy hold: DeletionHold, limit: Int = .max) throws -> [OverdueDeletion] {
         try schema.overdueListers.flatMap { try $0(self, hold.through, limit) }
     }

@@ -32,7 +32,7 @@ package enum SnapshotError: Error, Equatable, CustomStringConvertible {
         case .cancelled: "the snapshot was cancelled"
         case .notASnapshot: "the file is not a snapshot of conclave"
         case .unknownFormat(let format):
-            "the snapshot has format \(format), and this version of conclave reads \(FeatureLevel.formatsInWords); use the version that wrote it, or a later one"
+            "the snapshot has format \(format), and this version of conclave reads \(FeatureLevel.supportedFormatsText); use the version that wrote it, or a later one"
         case .foreign(let what, let found, let expected):
             "the snapshot belongs to \(what) '\(found)', not '\(expected)'; restore it where it was taken"
         case .unknownKey(let reference): "the snapshot is sealed under the key '\(reference)', which this node's keyring does not hold"

@@ -64,7 +64,7 @@ extension SnapshotHeader {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             let clusterID = try reader.text(max: Self.clusterIDBytesMax)
             let scope = ARNScope(
-                partition: try reader.text(max: Limits.regionBytesMax), region: try reader.text(max: Limits.regionBytesMax))
+                partition: try reader.text(max: StateLimits.regionBytesMax), region: try reader.text(max: StateLimits.regionBytesMax))
             let keyTerm = try reader.number(UInt32.self)
             let salt = try reader.bytes(SnapshotFormat.saltByteCount)
             let position = SnapshotPosition(

@@ -1,7 +1,7 @@
 import Crypto
 import Files
 
-/// A new file that appears under its name when it is whole. Belongs to one thread.
+/// Writes a new file that appears under its final name only when it is complete. Not thread-safe.
 final class SnapshotOutput: SnapshotDestination {
     private let file: DurableFile
     private var hasher = SHA256Hasher()
@@ -9,8 +9,8 @@ final class SnapshotOutput: SnapshotDestination {
 
     init(path: String) throws(FileFailure) { file = try DurableFile(path: path) }
 
-    /// Where the content is until it is published.
-    var temporaryPath: String { file.draftPath }
+    /// The file's path until it is published.
+    var temporaryPath: String { file.temporaryPath }
 
     func write(_ bytes: [UInt8]) throws(FileFailure) {
         try file.write(bytes.span.bytes)
@@ -18,16 +18,16 @@ final class SnapshotOutput: SnapshotDestination {
         byteCount += UInt64(bytes.count)
     }
 
-    /// Makes the content durable, gives the file its name in place of an older file of that name, and makes that durable.
+    /// Syncs the content, renames the file to its final name, replacing any existing file, and syncs the rename.
     ///
-    /// - Returns: SHA-256 over the content.
-    /// - Throws: As ``DurableFile/publish()``.
+    /// - Returns: The SHA-256 of the content.
+    /// - Throws: The errors of ``DurableFile/publish()``.
     func publish() throws(FileFailure) -> Digest {
         try file.publish()
         return hasher.finalize()
     }
 
-    /// Makes durable what was written so far.
+    /// Syncs the bytes written so far to disk.
     func synchronize() throws(FileFailure) { try file.synchronize() }
 
     /// See ``DurableFile/dropCache()``.

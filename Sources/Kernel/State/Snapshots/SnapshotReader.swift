@@ -46,7 +46,7 @@ final class SnapshotReader {
             throw .unknownKey(reference: reference)
         }
         let first = try Self.frame(of: input, with: &opener, number: 0)
-        guard !first.isLast, first.plaintext.count <= Limits.snapshotAttachmentBytesMax else {
+        guard !first.isLast, first.plaintext.count <= StateLimits.snapshotAttachmentBytesMax else {
             throw .contradictory("it does not begin with an attachment")
         }
         head = SnapshotHead(header: header, attachment: first.plaintext)

@@ -21,7 +21,7 @@ final class SnapshotWriter {
         to output: any SnapshotDestination, keyring: Keyring, scope: ARNScope, position: SnapshotPosition, level: FeatureLevel = .v0_1,
         tables: [String] = SnapshotFormat.tablesOfFirst, attachment: [UInt8], isCancelled: @escaping () -> Bool
     ) throws(SnapshotError) {
-        precondition(attachment.count <= Limits.snapshotAttachmentBytesMax, "an attachment is a page of metadata")
+        precondition(attachment.count <= StateLimits.snapshotAttachmentBytesMax, "an attachment is a page of metadata")
         var header = SnapshotHeader(position: position, clusterID: keyring.clusterID, scope: scope, keyTerm: 0, salt: [], level: level)
         sealer = keyring.sealSnapshot { term, salt in
             header.keyTerm = term

@@ -4,11 +4,12 @@ internal import Keyring
 package import LMDB
 
 extension StateStore {
-    /// Takes the original's authority from a state that was just installed from a snapshot: it gets a session key of its own, the
-    /// ``RestorePause`` begins, and each ``StateObserver`` does its part.
+    /// Removes a newly restored state's ability to act as the original cluster: it gets its own session key, the
+    /// ``RestorePause`` begins, and each ``StateObserver`` updates its rows.
     ///
-    /// Before the new cluster's log begins, and not by a mutation: that would have the snapshot's level, whose rules must not change. Other nodes
-    /// get these rows with their first image. Releases before 0.9 keep them and ignore them.
+    /// Runs before the new cluster's log begins, and not as a mutation, which would have the snapshot's feature level,
+    /// whose rules must not change. Other nodes get these rows with their first snapshot. Releases before 0.9 keep the
+    /// rows and ignore them.
     package func separateFromOriginal() throws {
         try environment.write { txn in
             let key = SessionKeys.Key(number: try sessionKeys(in: txn).current.number + 1, seed: SecureRandom.bytes(32))
@@ -19,7 +20,7 @@ extension StateStore {
         try environment.synchronize()
     }
 
-    /// Stores a sealed row past the log and the state hash. Only for ``separateFromOriginal()``.
+    /// Stores a sealed row, bypassing the log and the state hash. Only for ``separateFromOriginal()`` and ``Salvage``.
     package func sealOutsideLog(_ row: [UInt8], in table: StateTable, key: ShortBytes, _ txn: inout WriteTransaction) throws {
         let position = try position(in: txn)
         let sealed = try keyring.sealRecord(

@@ -3,27 +3,29 @@ import Glibc
 import Keyring
 import LMDB
 
-/// A state beside that of the node, for one look into a backup.
+/// A temporary state next to the node's own, for inspecting a backup.
 extension StateStore {
-    /// Restores a backup into files that have no name, so that nothing is left of them when the store goes, or the process.
+    /// Restores a backup into unlinked files, so that nothing remains once the store is released or the process exits.
     ///
-    /// - Parameters:
-    ///   - directory: Where there is room for the state; the files are as encrypted as those of a node.
-    ///   - spareByteCount: What must stay free there beside them: a node takes no writes when its disk is nearly full.
-    /// - Throws: ``ScratchTooSmall``; ``SnapshotError``, `LMDBError`, ``StoreError``.
-    package static func scratch(_ backup: Backup, in directory: String, sparing spareByteCount: Int, schema: Schema) throws -> (
+    /// - Parameter directory: A directory with enough space for the state. The files are encrypted like those of a
+    ///   node.
+    /// - Parameter spareByteCount: The space that must remain free, since a node refuses writes when its disk is nearly
+    ///   full.
+    /// - Throws: ``InsufficientScratchSpace``; ``SnapshotError``, `LMDBError`, ``StoreError``.
+    package static func scratch(_ backup: Backup, in directory: String, keepingFree spareByteCount: Int, schema: Schema) throws -> (
         store: StateStore, saved: SnapshotSummary
     ) {
-        // Rows lie less densely in a database than in an image, and each page that a growing tree leaves is free only later.
+        // Requires twice the file's size: a database stores rows less densely than an image, and pages that a growing
+        // tree releases are not reusable at once.
         let saved = try backup.verify(schema: schema, opensRows: false)
-        try ScratchTooSmall.check(directory, for: 2 * Int(saved.fileByteCount), sparing: spareByteCount)
+        try InsufficientScratchSpace.check(directory, for: 2 * Int(saved.fileByteCount), keepingFree: spareByteCount)
         var path = Array("\(directory)/scratch-XXXXXX".utf8CString)
         guard mkdtemp(&path) != nil else { throw SnapshotError.file(.init(operation: .createBeside, path: directory, errno: errno)) }
         let scratch = String(decoding: path.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
         var configuration = Environment.Configuration(path: scratch)
         configuration.durability = .noMetaSync
         let opened = Result { try Environment(configuration) }
-        // They live on while they are open.
+        // The unlinked files remain usable while they are open.
         for name in ["data.mdb", "lock.mdb"] { unlink("\(scratch)/\(name)") }
         rmdir(scratch)
         let store = try StateStore(environment: try opened.get(), keyring: backup.keyring, scope: saved.head.header.scope, schema: schema)
@@ -33,7 +35,8 @@ extension StateStore {
         return (store, saved)
     }
 
-    /// As ``install(snapshot:willShow:)``, but in many transactions, for a state that nobody reads yet. After an error it is unusable.
+    /// Like ``install(snapshot:willShow:)``, but in many transactions, for a state that has no readers yet. The state
+    /// is unusable after an error.
     package func fill(fromSnapshot path: String) throws {
         _ = try checkRows(installedFrom: try fill(from: try SnapshotReader(path: path, keyring: keyring)))
         try environment.synchronize()
@@ -51,16 +54,16 @@ extension StateStore {
     }
 }
 
-/// A disk has no room for a second state.
-package struct ScratchTooSmall: Error, CustomStringConvertible {
+/// The disk has too little free space for a temporary second state.
+package struct InsufficientScratchSpace: Error, CustomStringConvertible {
     let directory: String
     let freeByteCount: Int
     let neededByteCount: Int
 
-    package static func check(_ directory: String, for byteCount: Int, sparing spareByteCount: Int) throws(ScratchTooSmall) {
+    package static func check(_ directory: String, for byteCount: Int, keepingFree spareByteCount: Int) throws(InsufficientScratchSpace) {
         let needed = byteCount + spareByteCount
         guard let free = DiskSpace(path: directory, reserveByteCount: 0).freeByteCount, free < needed else { return }
-        throw ScratchTooSmall(directory: directory, freeByteCount: free, neededByteCount: needed)
+        throw InsufficientScratchSpace(directory: directory, freeByteCount: free, neededByteCount: needed)
     }
 
     package var description: String {

@@ -2,19 +2,19 @@ import Files
 import Keyring
 import LMDB
 
-/// Images of the whole state: for followers that are too far behind, and for backups.
+/// Snapshot images of the whole state, for followers that lag too far and for backups.
 extension StateStore {
-    /// Writes an image of the last commit to a new file, replacing an older file of that name.
+    /// Writes an image of the last commit to a new file, replacing any existing file of that name.
     ///
-    /// Any thread; writers and other readers go on. One read transaction lasts as long as this does: pages that are freed meanwhile
-    /// are not used again, so the data file grows under writes, and a growth of the memory map waits.
+    /// Callable from any thread; writers and other readers continue. One read transaction stays open throughout, so
+    /// pages freed meanwhile are not reused: the data file grows under writes, and resizing the memory map has to wait.
     ///
-    /// - Parameters:
-    ///   - path: Appears when the image is whole and durable. After an error nothing new is there.
-    ///   - isCancelled: Asked about once per MiB.
-    ///   - attachment: Bytes for whoever reads the image, at most ``Limits/snapshotAttachmentBytesMax``, made from where the image
-    ///     stands.
-    /// - Throws: ``SnapshotError``, `LMDBError`, ``StoreError``, or what `attachment` throws.
+    /// - Parameter path: The file appears there once the image is complete and durable. An error leaves nothing new
+    ///   behind.
+    /// - Parameter isCancelled: Polled about once per MiB.
+    /// - Parameter attachment: Given the image's origin, returns bytes for the image's reader, at most
+    ///   ``StateLimits/snapshotAttachmentBytesMax``.
+    /// - Throws: ``SnapshotError``, `LMDBError`, ``StoreError``, or an error from `attachment`.
     @discardableResult
     package func writeSnapshot(
         to path: String, isCancelled: @escaping () -> Bool = { false }, attachment: (SnapshotOrigin) throws -> [UInt8]
@@ -22,8 +22,8 @@ extension StateStore {
         try writeImage(isCancelled: isCancelled, attachment: attachment) { () throws(FileFailure) in try SnapshotOutput(path: path) }
     }
 
-    /// Hands an image of the last commit to `send`, piece by piece, in order, on this thread; otherwise as
-    /// ``writeSnapshot(to:isCancelled:attachment:)``, which reads the state no longer than `send` takes.
+    /// Like ``writeSnapshot(to:isCancelled:attachment:)``, but passes the image to `send` in chunks, in order, on this
+    /// thread. The read transaction stays open for as long as `send` takes.
     @discardableResult
     package func sendSnapshot(isCancelled: @escaping () -> Bool, to send: @escaping ([UInt8]) -> Void) throws -> SnapshotSummary {
         try writeImage(isCancelled: isCancelled, attachment: { _ in [] }) { SnapshotStream(send) }
@@ -42,7 +42,8 @@ extension StateStore {
         }
     }
 
-    /// Each table is compared with its checksum as it is read. An image that fails gets no trailer, so nobody accepts it.
+    /// Checks each table against its checksum while reading it. An image that fails the check gets no trailer, so no
+    /// reader accepts it.
     private func writeVerifiedImage(
         isCancelled: @escaping () -> Bool, attachment: (SnapshotOrigin) throws -> [UInt8],
         to destination: () throws(FileFailure) -> any SnapshotDestination
@@ -61,7 +62,7 @@ extension StateStore {
             for (number, table) in tables.enumerated() {
                 try reader.forEachRow(of: table.name) { key, value in try writer.add(table: number, key: key, value: value) }
             }
-            // A table may only seem to be empty.
+            // Verifies the omitted tables too, since a damaged table may only appear to be empty.
             for table in self.tables.all where !tables.contains(where: { $0 === table }) {
                 try reader.forEachRow(of: table.name) { _, _ in throw StoreError.corrupted(table: table.name) }
             }
@@ -69,7 +70,8 @@ extension StateStore {
         }
     }
 
-    /// Those with rows; at the level of release 0.1 all of that release, as it reads images.
+    /// Returns the tables that have rows. At the level of release 0.1, returns all tables of that release, since it
+    /// expects them in an image.
     private func tablesInImage(at level: FeatureLevel, in txn: borrowing ReadTransaction) throws -> [StateTable] {
         var filled: [StateTable] = []
         for table in tables.all where try !table.raw.isEmpty(in: txn) { filled.append(table) }
@@ -80,21 +82,23 @@ extension StateStore {
 
     private func table(named name: String) -> StateTable? { tables.all.first { $0.name == name } }
 
-    /// Replaces the whole state by an image, in one transaction: readers see the old state until it is done, then the new one, and
-    /// a crash leaves one of them.
+    /// Replaces the whole state with an image, in one transaction. Readers see the old state until the commit and the
+    /// new one afterwards; a crash leaves one or the other.
     ///
-    /// The applier's thread only, while it has no transaction open. It may take the state back to an earlier entry: whether that is
-    /// wanted, the caller decides. What the caller keeps in memory of the old state (caches, what is visible) is the caller's to drop.
-    /// The image is read again when the memory map has to grow.
+    /// Call this only on the applier's thread, while it has no open transaction. It may move the state back to an
+    /// earlier entry; the caller decides whether that is acceptable. The caller must also drop what it holds in memory
+    /// about the old state, such as caches and visibility. The image is reread if the memory map has to grow.
     ///
-    /// - Throws: ``SnapshotError``, `LMDBError`. The old state is untouched then, unless it was the last step that failed (`LMDBError`
-    ///   during "sync", after which the environment takes no more writes): only a restart knows then which of the two is on the disk.
+    /// - Parameter willShow: Called with the applied index of the image just before the commit.
+    /// - Throws: ``SnapshotError``, `LMDBError`. The old state is then untouched, unless the final sync failed
+    ///   (`LMDBError` during "sync", after which the environment accepts no more writes). In that case only a restart
+    ///   shows which state is on disk.
     @discardableResult
     package func install(snapshot path: String, willShow: (UInt64) -> Void = { _ in }) throws -> SnapshotSummary {
         try install(snapshot: path, offset: 0, willShow: willShow)
     }
 
-    /// - Parameter offset: Where in the file the image begins.
+    /// - Parameter offset: The image's offset in the file.
     @discardableResult
     func install(snapshot path: String, offset: Int, willShow: (UInt64) -> Void = { _ in }) throws -> SnapshotSummary {
         let summary = try environment.write { txn in
@@ -102,7 +106,8 @@ extension StateStore {
             try schema.checkTables(ofSnapshot: reader.tables)
             try check(reader.head.header.scope)
             for table in tables.all { try table.raw.deleteAll(in: &txn) }
-            // Before anybody sees its rows: no image is under older keys than a row in it.
+            // Switches the key term before the rows become visible. No row in an image uses a newer term than the image
+            // itself.
             keyring.use(term: reader.head.header.keyTerm)
             let tables = reader.tables.compactMap { table(named: $0) }
             let summary = try reader.readRows { number, key, value in try tables[number].raw.append(key, value, in: &txn) }
@@ -110,13 +115,13 @@ extension StateStore {
             willShow(summary.head.header.position.appliedIndex)
             return summary
         }
-        for table in tables.all { table.changedRows.noteAll(at: summary.head.header.position.appliedIndex) }
-        changeFeed.noteAll(at: summary.head.header.position.appliedIndex)
+        for table in tables.all { table.changedRows.invalidateAll(at: summary.head.header.position.appliedIndex) }
+        changeFeed.invalidateAll(at: summary.head.header.position.appliedIndex)
         try environment.synchronize()
         return summary
     }
 
-    /// Installs an image that a node of any release has made.
+    /// Installs an image that was created by a node of any release.
     ///
     /// - Throws: Also ``StateDamage``, after the installation.
     @discardableResult
@@ -124,7 +129,8 @@ extension StateStore {
         try checkRows(installedFrom: try install(snapshot: path, willShow: willShow))
     }
 
-    /// Releases before 0.10.0 do not verify the state that they make an image of.
+    /// Checks the installed rows if the image is from below level 0.10, since releases before 0.10.0 do not verify the
+    /// state that they snapshot.
     func checkRows(installedFrom summary: SnapshotSummary) throws -> SnapshotSummary {
         guard summary.head.header.level < .v0_10 else { return summary }
         try checkRows()

@@ -1,6 +1,7 @@
 import LMDB
 
-/// Writes any number of rows in transactions of a bounded size: LMDB keeps up to 512 MiB of one transaction in memory.
+/// Writes any number of rows in transactions of bounded size, since LMDB keeps up to 512 MiB of a transaction in
+/// memory.
 final class BatchWriter {
     private static let batchByteCount = 8 << 20
 

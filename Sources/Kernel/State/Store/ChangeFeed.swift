@@ -1,9 +1,9 @@
 internal import Synchronization
 
-/// The resources that somebody watches: by whole names, and by the start of names.
+/// Selects watched resources by exact name and by name prefix.
 package struct ResourceFilter: Equatable, Sendable {
     package let names: Set<ResourceKey>
-    /// None begins with another one.
+    /// No prefix in this list starts with another one.
     package let prefixes: [ResourceKey]
 
     package init(names: some Sequence<ResourceKey>, prefixes: some Sequence<ResourceKey>) {
@@ -17,7 +17,8 @@ package struct ResourceFilter: Equatable, Sendable {
 
     package func matches(_ resource: ResourceKey) -> Bool { names.contains(resource) || prefixes.contains(where: resource.starts) }
 
-    /// The most memory that a subscription with this filter holds: each name, its places in two filters, and its entry in the feed.
+    /// An upper bound on the memory of a subscription with this filter: each name, its slots in two filters, and its
+    /// entry in the feed.
     package var byteCount: Int { (prefixes + names).reduce(0) { $0 + 2 * $1.name.utf8.count + 384 } }
 }
 
@@ -26,33 +27,35 @@ extension ResourceKey {
     fileprivate func starts(with prefix: ResourceKey) -> Bool { account == prefix.account && name.hasPrefix(prefix.name) }
 }
 
-/// Tells watchers when a resource that they name changes, and remembers the latest changes. A change costs nothing for watchers of other names.
+/// Notifies watchers when a resource that they watch changes, and remembers recent changes. A change costs nothing for
+/// watchers of other names.
 ///
-/// In memory, and no part of the replicated state: what the feed does not know any more, a watcher finds in the state. The feed remembers nothing
-/// while the node has no watchers.
+/// The feed is in memory, not part of the replicated state; watchers find older changes in the state. It remembers
+/// nothing while the node has no watchers.
 ///
-/// Written by the apply thread; safe from any thread.
+/// Written by the apply thread; thread-safe.
 package final class ChangeFeed: Sendable {
-    /// The feed remembers at least so many changes, and at most twice as many.
+    /// The feed remembers at least this many changes, and at most twice as many.
     static let changesMin = 2_048
-    /// Between two calls a watcher has no subscription. So the feed goes on for so many calls of ``tick()`` without any.
+    /// A watcher has no subscription between two API calls, so the feed keeps recording for this many calls of
+    /// ``tick()`` without subscribers.
     static let idleTicksMax = 60
 
     package struct Subscription: Hashable, Sendable {
         fileprivate let number: UInt64
     }
 
-    /// Why a watcher should look at the state.
-    package struct News: Equatable, Sendable {
-        /// Nothing that it watches has changed up to this log index.
-        package let quietThrough: UInt64
-        /// Something may have changed up to this one, which may not be committed yet.
+    /// Tells a watcher that it should read the state, and for which range of the log.
+    package struct ChangeNotice: Equatable, Sendable {
+        /// No watched resource has changed up to this log index.
+        package let unchangedThrough: UInt64
+        /// A watched resource may have changed up to this log index, which may not be committed yet.
         package let index: UInt64
     }
 
     private struct Subscriber {
         let filter: ResourceFilter
-        var waiting: (position: UInt64, wake: @Sendable (News) -> Void)?
+        var waiting: (position: UInt64, wake: @Sendable (ChangeNotice) -> Void)?
     }
 
     private struct State {
@@ -65,7 +68,7 @@ package final class ChangeFeed: Sendable {
         var idleTicks = 0
         /// Oldest first.
         var changes: [(index: UInt64, resource: ResourceKey)] = []
-        /// `changes` has all changes behind this log index. Nil while the feed remembers nothing.
+        /// `changes` is complete after this log index. Nil while the feed is not recording.
         var start: UInt64?
         var lastIndex: UInt64 = 0
 
@@ -82,7 +85,7 @@ package final class ChangeFeed: Sendable {
             return found
         }
 
-        mutating func count(_ prefix: ResourceKey, _ difference: Int) {
+        mutating func adjustPrefixCount(_ prefix: ResourceKey, _ difference: Int) {
             let length = prefix.name.utf8.count
             let count = (prefixLengths[prefix.account]?[length] ?? 0) + difference
             prefixLengths[prefix.account, default: [:]][length] = count == 0 ? nil : count
@@ -95,10 +98,10 @@ package final class ChangeFeed: Sendable {
 
     // MARK: For the apply thread
 
-    /// The entry at `index` changes the resource. Call it while the entry is applied.
-    package func note(_ resource: ResourceKey, at index: UInt64) {
-        let woken = state.withLock { state -> [@Sendable (News) -> Void] in
-            // After a transaction has failed, its entries are applied again.
+    /// Records that the log entry at `index` changes the resource. Call it while the entry is being applied.
+    package func recordChange(_ resource: ResourceKey, at index: UInt64) {
+        let woken = state.withLock { state -> [@Sendable (ChangeNotice) -> Void] in
+            // Ignores earlier entries, which are reapplied after a transaction has failed.
             guard index >= state.lastIndex else { return [] }
             state.lastIndex = index
             guard let start = state.start else { return [] }
@@ -109,21 +112,22 @@ package final class ChangeFeed: Sendable {
             state.changes.append((index, resource))
             return state.subscriptions(to: resource).compactMap { state.subscribers[$0]?.waiting.take()?.wake }
         }
-        for wake in woken { wake(News(quietThrough: index - 1, index: index)) }
+        for wake in woken { wake(ChangeNotice(unchangedThrough: index - 1, index: index)) }
     }
 
-    /// Any resource may differ in the state of that index.
-    func noteAll(at index: UInt64) {
+    /// Records that any resource may have changed at this log index.
+    func invalidateAll(at index: UInt64) {
         let woken = state.withLock { state in
             (state.lastIndex, state.changes, state.start) = (index, [], state.start.map { _ in index })
             return Array(state.subscribers.keys).compactMap { state.subscribers[$0]?.waiting.take() }
         }
-        for (position, wake) in woken { wake(News(quietThrough: position, index: index)) }
+        for (position, wake) in woken { wake(ChangeNotice(unchangedThrough: position, index: index)) }
     }
 
     // MARK: For watchers
 
-    /// - Parameter appliedIndex: The applier's. The feed has not heard of the changes from before the process began.
+    /// - Parameter appliedIndex: The applier's applied index. The feed knows no changes from before the process
+    ///   started.
     package func subscribe(to filter: ResourceFilter, appliedIndex: UInt64) -> Subscription {
         state.withLock { state in
             state.start = state.start ?? max(state.lastIndex, appliedIndex)
@@ -133,15 +137,15 @@ package final class ChangeFeed: Sendable {
             state.subscribers[subscription] = Subscriber(filter: filter)
             for name in filter.names { state.byName[name, default: []].insert(subscription) }
             for prefix in filter.prefixes {
-                if state.byPrefix[prefix] == nil { state.count(prefix, 1) }
+                if state.byPrefix[prefix] == nil { state.adjustPrefixCount(prefix, 1) }
                 state.byPrefix[prefix, default: []].insert(subscription)
             }
             return subscription
         }
     }
 
-    package func end(_ subscription: Subscription) {
-        // What the subscriber holds is released outside the lock.
+    package func unsubscribe(_ subscription: Subscription) {
+        // Returns the subscriber, so that it is released outside the lock.
         _ = state.withLock { state -> Subscriber? in
             guard let subscriber = state.subscribers.removeValue(forKey: subscription) else { return nil }
             for name in subscriber.filter.names {
@@ -152,36 +156,38 @@ package final class ChangeFeed: Sendable {
                 state.byPrefix[prefix]?.remove(subscription)
                 guard state.byPrefix[prefix]?.isEmpty == true else { continue }
                 state.byPrefix[prefix] = nil
-                state.count(prefix, -1)
+                state.adjustPrefixCount(prefix, -1)
             }
             return subscriber
         }
     }
 
-    /// Has `wake` called once, on the apply thread, at the next change of what the subscription names. `wake` must not block.
+    /// Calls `wake` once, on the apply thread, at the next change that matches the subscription. `wake` must not block.
     ///
     /// - Parameter position: The log index up to which the watcher knows all changes.
-    /// - Returns: What has happened behind `position` already. `wake` is not called then.
-    package func wait(_ subscription: Subscription, after position: UInt64, _ wake: @escaping @Sendable (News) -> Void) -> News? {
+    /// - Returns: A notice if there may already be changes after `position`, in which case `wake` is not called.
+    package func wait(_ subscription: Subscription, after position: UInt64, _ wake: @escaping @Sendable (ChangeNotice) -> Void) -> ChangeNotice? {
         state.withLock { state in
             guard let filter = state.subscribers[subscription]?.filter, let start = state.start else { return nil }
-            guard start <= position else { return News(quietThrough: position, index: start) }
+            guard start <= position else { return ChangeNotice(unchangedThrough: position, index: start) }
             if let first = state.changes(after: position).first(where: { filter.matches($0.resource) }) {
-                return News(quietThrough: first.index - 1, index: first.index)
+                return ChangeNotice(unchangedThrough: first.index - 1, index: first.index)
             }
             state.subscribers[subscription]?.waiting = (position, wake)
             return nil
         }
     }
 
-    /// Ends the wait.
+    /// Cancels the wait.
     ///
-    /// - Returns: Whether the subscription still waited. Then nothing that it names has changed in the entries that were applied before this call.
+    /// - Returns: Whether the subscription was still waiting. If so, none of its resources changed in the entries
+    ///   applied before this call.
     package func stopWaiting(_ subscription: Subscription) -> Bool { state.withLock { $0.subscribers[subscription]?.waiting.take() } != nil }
 
-    /// The resources of a filter that entries behind `position` have changed, up to those that are being applied.
+    /// Returns the matching resources that log entries after `position` have changed, including entries that are being
+    /// applied.
     ///
-    /// - Returns: Nil if the feed does not know that any more.
+    /// - Returns: Nil if the feed no longer covers that range.
     package func changed(_ filter: ResourceFilter, after position: UInt64) -> Set<ResourceKey>? {
         let changes = state.withLock { state in state.start.flatMap { $0 <= position ? Array(state.changes(after: position)) : nil } }
         return changes.map { Set($0.lazy.map(\.resource).filter(filter.matches)) }

@@ -1,57 +1,61 @@
 import Synchronization
 
-/// The keys of one table that were written since each ``TableIndex`` of it was last updated. It remembers none until it has an index.
+/// Tracks the keys of one table that were written since each of its ``TableIndex``es was last updated. Tracks nothing
+/// until the table has an index.
 ///
-/// In memory, and no part of the replicated state. Naming a row too many does no harm: that happens when a transaction is aborted.
+/// Held in memory, not part of the replicated state. An extra key is harmless; that happens when a transaction is
+/// aborted.
 ///
-/// Written by the apply thread; safe from any thread.
+/// Written by the apply thread; thread-safe.
 package final class ChangedRows: Sendable {
-    /// When more rows change between two looks, the index reads the whole table again.
+    /// If more rows than this change between two updates, the index rereads the whole table.
     static let countMax = 65_536
 
     private struct State {
         /// The ``RowGroup`` of the index.
         var reader: ObjectIdentifier?
-        /// Each with the log index of its last change; nil while nobody looks.
+        /// The changed keys, each with the log index of its last change; nil while they are not tracked.
         var keys: [[UInt8]: UInt64]?
         /// Changes up to this log index may be missing from `keys`.
         var gap: UInt64? = 0
     }
 
-    /// One for each index. The first has no reader, and is what a new index starts with.
+    /// One state per index. The first has no reader, and is the template for new indexes.
     private let states = Mutex([State()])
 
-    /// The entry at `index` writes or deletes the row, or changes another row that decides its groups.
-    package func note(_ key: RawSpan, at index: UInt64) {
+    /// Records that the log entry at `index` writes or deletes the row, or changes another row that determines its
+    /// groups.
+    package func recordChange(_ key: RawSpan, at index: UInt64) {
         states.withLock { states in
-            for place in states.indices {
-                guard let count = states[place].keys?.count, count < Self.countMax else {
-                    states[place].keys = nil
-                    states[place].gap = index
+            for slot in states.indices {
+                guard let count = states[slot].keys?.count, count < Self.countMax else {
+                    states[slot].keys = nil
+                    states[slot].gap = index
                     continue
                 }
-                states[place].keys?[key.withUnsafeBytes { [UInt8]($0) }] = index
+                states[slot].keys?[key.withUnsafeBytes { [UInt8]($0) }] = index
             }
         }
     }
 
-    /// Any row may differ in the state of that index.
-    func noteAll(at index: UInt64) { states.withLock { $0 = [State(reader: nil, keys: nil, gap: index)] } }
+    /// Records that any row may have changed at this log index.
+    func invalidateAll(at index: UInt64) { states.withLock { $0 = [State(reader: nil, keys: nil, gap: index)] } }
 
-    /// The rows to read again in the state that is committed up to `index`. Changes beyond that index are named next time, too.
+    /// Returns the keys to reread in the state that is committed up to `index`. Keys changed after that index are
+    /// returned by the next call too.
     ///
-    /// - Returns: Nil for all rows.
+    /// - Returns: Nil if all rows must be reread.
     func take(through index: UInt64, for reader: ObjectIdentifier = ObjectIdentifier(Never.self)) -> [[UInt8]]? {
         states.withLock { states -> [[UInt8]]? in
-            let place = states.firstIndex { $0.reader == reader } ?? states.count
-            if place == states.count {
+            let slot = states.firstIndex { $0.reader == reader } ?? states.count
+            if slot == states.count {
                 let gap = states[0].gap
                 states.append(State(reader: reader, keys: nil, gap: gap))
             }
-            let keys = states[place].keys ?? [:]
-            states[place].keys = keys.filter { $0.value > index }
-            guard let gap = states[place].gap else { return Array(keys.keys) }
-            if gap <= index { states[place].gap = nil }
+            let keys = states[slot].keys ?? [:]
+            states[slot].keys = keys.filter { $0.value > index }
+            guard let gap = states[slot].gap else { return Array(keys.keys) }
+            if gap <= index { states[slot].gap = nil }
             return nil
         }
     }

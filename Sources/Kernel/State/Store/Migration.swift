@@ -3,46 +3,48 @@ internal import ByteCodec
 internal import Crypto
 package import LMDB
 
-/// Moves the rows of a table to the layout that came with a level.
+/// Converts the rows of a table to the layout that a feature level introduced.
 ///
-/// Too many rows for one entry of the log, and clients do not wait. So for a while the state has both layouts: from the entry on that raises
-/// its level, new rows get the new one, and an older row keeps its own until its turn comes. Meanwhile the leader proposes ``Command/migrate``
-/// (``Migrator``), and each moves the next rows. Such a step is an entry like any other: every node has it or none, a crash or another leader goes
-/// on behind it, and a snapshot that is taken in between holds how far it came.
+/// The work is too large for one log entry, and must not block clients, so the state has both layouts for a while: once
+/// the level is raised, new rows get the new layout, and old rows keep theirs until they are converted. The leader's
+/// ``Migrator`` proposes ``Command/migrate`` repeatedly, and each step converts the next rows. A step is an ordinary
+/// log entry: all nodes apply it or none, the migration resumes after a crash or a leader change, and snapshots include
+/// its progress.
 package struct Migration: Sendable {
     package typealias Move = @Sendable (_ key: [UInt8], _ transition: inout Transition, _ txn: inout WriteTransaction) throws -> Void
 
-    /// From which on new rows get the new layout.
+    /// The level from which new rows get the new layout.
     let level: FeatureLevel
     /// Name of the table whose rows are moved.
     let table: String
-    /// Moves the row of a key, perhaps to other tables. It may have the new layout already.
+    /// Converts the row with the given key, possibly moving it to other tables. The row may already have the new
+    /// layout.
     let move: Move
 
-    /// None is ever taken out of a schema: an old snapshot needs it.
+    /// Never remove a migration from a schema, since old snapshots need it.
     package init(level: FeatureLevel, table: String, move: @escaping Move) { (self.level, self.table, self.move) = (level, table, move) }
 
-    /// Rows that one step moves at most, and how many changes end it: one row may become a hundred, and clients wait meanwhile.
+    /// Limits on the rows and the changes of one step. One row may become a hundred, and clients wait during a step.
     static let rowsPerStep = 100
     static let changesPerStep = 500
 
-    /// How far the state is: a row of `meta`, there until everything is moved.
+    /// The migration's progress: a row of `meta` that exists until all rows are converted.
     struct Progress: Equatable {
         static let key = [UInt8]("migration".utf8)
 
-        /// Place in ``StateStore/migrations``.
+        /// The index in ``StateStore/migrations``.
         var number: Int
         /// The last key that was moved; empty before the first.
-        var last: [UInt8] = []
+        var lastKey: [UInt8] = []
 
-        func encode() -> [UInt8] { [UInt8(number)] + last }
+        func encode() -> [UInt8] { [UInt8(number)] + lastKey }
 
         init(number: Int) { self.number = number }
 
         init(decoding bytes: RawSpan) throws(DecodingFailure) {
             self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
                 var progress = Progress(number: Int(try reader.number(UInt8.self)))
-                progress.last = try reader.rest(max: 511)
+                progress.lastKey = try reader.rest(max: 511)
                 return progress
             }
         }
@@ -60,12 +62,12 @@ struct MigrationStep: StateCommand {
     var level: FeatureLevel { .v0_2 }
     func effects(in schema: Schema) -> CommandEffects { .none }
     var revocation: Revocation? { nil }
-    var claimsPresent: Bool { true }
+    var requiresConfirmedTime: Bool { true }
     func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
-    func protection(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
     func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.migrate(in: &txn) }
-    func noteActs(of outcome: Outcome, in transition: inout Transition) {}
-    func record(_ outcome: Outcome, in fields: inout AuditFields) {}
+    func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
+    func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }
 
 extension Command {
@@ -73,10 +75,10 @@ extension Command {
 }
 
 extension StateStore {
-    /// Whether ``Command/migrate`` has something to do.
-    package func isMigrating() throws -> Bool { try environment.read { txn in try migration(in: txn) != nil } }
+    /// Whether ``Command/migrate`` has work left.
+    package func isMigrating() throws -> Bool { try environment.read { txn in try migrationProgress(in: txn) != nil } }
 
-    func migration(in txn: borrowing some Transaction & ~Copyable) throws -> Migration.Progress? {
+    func migrationProgress(in txn: borrowing some Transaction & ~Copyable) throws -> Migration.Progress? {
         let key = Migration.Progress.key
         guard let row = try tables.meta.raw.get(key.span.bytes, in: txn) else { return nil }
         let progress = try decode(tables.meta) { try Migration.Progress(decoding: row) }
@@ -84,7 +86,7 @@ extension StateStore {
         return progress
     }
 
-    func setMigration(_ progress: Migration.Progress?, in txn: inout WriteTransaction) throws(LMDBError) {
+    func setMigrationProgress(_ progress: Migration.Progress?, in txn: inout WriteTransaction) throws(LMDBError) {
         let key = Migration.Progress.key
         guard let row = progress?.encode() else { return _ = try tables.meta.raw.delete(key.span.bytes, in: &txn) }
         try tables.meta.raw.put(key.span.bytes, row.span.bytes, in: &txn)
@@ -94,25 +96,25 @@ extension StateStore {
 extension Transition {
     /// Moves the next rows to their new layout. Does nothing when all are moved.
     mutating func migrate(in txn: inout WriteTransaction) throws -> Outcome {
-        guard var progress = try store.migration(in: txn) else { return .done }
+        guard var progress = try store.migrationProgress(in: txn) else { return .done }
         let migration = store.migrations[progress.number]
         guard let table = tables.all.first(where: { $0.name == migration.table }) else { preconditionFailure("a migration names one of the tables") }
         var keys: [[UInt8]] = []
-        try table.raw.forEach(from: .after(progress.last), in: txn) { key, _ in
+        try table.raw.forEach(from: .after(progress.lastKey), in: txn) { key, _ in
             keys.append(key.withUnsafeBytes { [UInt8]($0) })
             return keys.count < Migration.rowsPerStep ? .continue : .stop
         }
         if !keys.isEmpty {
             for key in keys where changeCount < Migration.changesPerStep {
                 try migration.move(key, &self, &txn)
-                progress.last = key
+                progress.lastKey = key
             }
-            try store.setMigration(progress, in: &txn)
+            try store.setMigrationProgress(progress, in: &txn)
         } else {
             let next = progress.number + 1
             let level = try store.level(in: txn)
             let hasNext = store.migrations.indices.contains(next) && store.migrations[next].level <= level
-            try store.setMigration(hasNext ? Migration.Progress(number: next) : nil, in: &txn)
+            try store.setMigrationProgress(hasNext ? Migration.Progress(number: next) : nil, in: &txn)
         }
         return .done
     }

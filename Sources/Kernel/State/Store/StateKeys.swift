@@ -1,7 +1,7 @@
 package import ByteCodec
 import Requests
 
-/// The keys of the tables, as bytes whose order is the order of the rows. Capabilities add their own.
+/// Builds table keys, whose byte order is the order of the rows. Capabilities add their own.
 package enum StateKeys {
     package static func number(_ number: UInt64) -> ShortBytes { ShortBytes { $0.write(number) } }
 
@@ -18,7 +18,7 @@ package enum StateKeys {
     /// - Precondition: At most ``Limits/accessKeyIDBytesMax`` bytes.
     static func accessKey(_ id: String) -> ShortBytes { ShortBytes { $0.write(raw: id.utf8.span.bytes) } }
 
-    /// The rows of the table `cluster`.
+    /// Keys of the table `cluster`.
     static let cluster = ShortBytes { $0.write(raw: "cluster".utf8.span.bytes) }
     static let pods = ShortBytes { $0.write(raw: "pods".utf8.span.bytes) }
 
@@ -29,7 +29,7 @@ package enum StateKeys {
         }
     }
 
-    /// Reads a number back; nil if these are not eight bytes.
+    /// Decodes a number key; nil unless it is exactly eight bytes.
     package static func number(decoding bytes: RawSpan) -> UInt64? {
         bytes.withUnsafeBytes { $0.count == 8 ? UInt64(bigEndian: $0.loadUnaligned(as: UInt64.self)) : nil }
     }

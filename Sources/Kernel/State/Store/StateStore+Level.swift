@@ -1,13 +1,14 @@
 package import LMDB
 
-/// The state says in its row `format` which level its layout has, so that a program that does not know it leaves the state alone.
+/// The row `format` records the feature level of the state's layout, so that a program that does not support it leaves
+/// the state untouched.
 extension StateStore {
-    /// The highest level that every node is known to know: it never falls.
+    /// Returns the highest level that every node is known to support. It never falls.
     package func level() throws -> FeatureLevel { try environment.read { txn in try level(in: txn) } }
 
-    /// The level whose layout the state has.
+    /// Returns the feature level of the state's layout.
     package func level(in txn: borrowing some Transaction & ~Copyable) throws -> FeatureLevel {
-        guard let format = try text("format", in: txn) else { throw StoreError.corrupted(table: tables.meta.name) }
+        guard let format = try metaText("format", in: txn) else { throw StoreError.corrupted(table: tables.meta.name) }
         guard let level = UInt8(format).flatMap({ FeatureLevel(format: $0) }) else { throw StoreError.unknownFormat(format) }
         return level
     }
@@ -16,12 +17,12 @@ extension StateStore {
         try tables.meta.raw.put("format".utf8.span.bytes, "\(level.format)".utf8.span.bytes, in: &txn)
     }
 
-    /// The state has the layout of a level from now on; what is there already is moved step by step.
+    /// Switches the state to the layout of a higher level. Existing rows are migrated step by step.
     func raise(to level: FeatureLevel, in txn: inout WriteTransaction) throws {
         let old = try self.level(in: txn)
         guard level > old else { return }
         try setLevel(level, in: &txn)
-        guard try migration(in: txn) == nil, let first = migrations.firstIndex(where: { $0.level > old && $0.level <= level }) else { return }
-        try setMigration(Migration.Progress(number: first), in: &txn)
+        guard try migrationProgress(in: txn) == nil, let first = migrations.firstIndex(where: { $0.level > old && $0.level <= level }) else { return }
+        try setMigrationProgress(Migration.Progress(number: first), in: &txn)
     }
 }

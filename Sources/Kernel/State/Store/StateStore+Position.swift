@@ -29,13 +29,13 @@ extension StateStore {
     /// The applier's thread only. The conditions on `index` and `term` are those of ``apply(_:at:term:in:)``.
     ///
     /// - Parameters:
-    ///   - encoded: At most ``Limits/membershipBytesMax`` bytes, whose meaning is the consensus layer's.
+    ///   - encoded: At most ``StateLimits/membershipBytesMax`` bytes, whose meaning is the consensus layer's.
     ///   - level: The one that the membership gives the cluster. The state takes its layout from here on.
     /// - Throws: `LMDBError` or ``StoreError``: the transaction must be aborted then.
     package func passMembership(
         _ encoded: [UInt8], level: FeatureLevel = .v0_1, at index: UInt64, term: UInt64, in txn: inout WriteTransaction
     ) throws {
-        precondition(encoded.count <= Limits.membershipBytesMax, "a membership is a few lines per node")
+        precondition(encoded.count <= StateLimits.membershipBytesMax, "a membership is a few lines per node")
         let key = MembershipRow.key
         let row = MembershipRow(index: index, encoded: encoded).encode()
         try tables.meta.raw.put(key.span.bytes, row.span.bytes, in: &txn)
@@ -104,7 +104,7 @@ private struct MembershipRow {
     init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
-            return MembershipRow(index: try reader.number(), encoded: try reader.rest(max: Limits.membershipBytesMax))
+            return MembershipRow(index: try reader.number(), encoded: try reader.rest(max: StateLimits.membershipBytesMax))
         }
     }
 }

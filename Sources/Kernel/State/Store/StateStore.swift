@@ -4,10 +4,11 @@ package import Keyring
 package import LMDB
 import Synchronization
 
-/// The replicated state, in one LMDB environment: the tables of the kernel, and those that the capabilities of its ``Schema`` add.
+/// The replicated state, in one LMDB environment: the kernel's tables, and those that the capabilities in its
+/// ``Schema`` add.
 ///
-/// ``apply(_:at:term:in:)`` and its companions for other entries are the only way in, beside the installation of a snapshot, and are
-/// called by one thread, the ``Applier``'s. Queries run on any thread, on the state of the last commit.
+/// Apart from installing a snapshot, the state is changed only by ``apply(_:at:term:in:)`` and its counterparts for
+/// other entry types, all on the ``Applier``'s thread. Queries run on any thread and see the last commit.
 package final class StateStore: Sendable {
     package let environment: Environment
     package let keyring: Keyring
@@ -18,12 +19,12 @@ package final class StateStore: Sendable {
     package let changeFeed = ChangeFeed()
     package let tables: StateTables
     let migrations: [Migration]
-    /// What the last applied entry left; taken by the one that is being applied.
-    let applyMemory = Mutex(ApplyMemory())
+    /// Buffers that are reused from one applied entry to the next.
+    let applyBuffers = Mutex(ApplyBuffers())
     let quarantined = Atomic(false)
-    let suspicionHandler = Mutex<(@Sendable () -> Void)?>(nil)
+    let suspectedDamageHandler = Mutex<(@Sendable () -> Void)?>(nil)
 
-    /// Opens the state, or makes an empty one.
+    /// Opens the state, or creates an empty one.
     ///
     /// - Throws: ``StoreError/foreign(what:found:expected:)`` when it belongs to another cluster or region,
     ///   ``StoreError/unknownFormat(_:)``; `LMDBError`; ``StateDamage`` for a state without checksums whose rows do not pass ``checkRows()``.
@@ -39,21 +40,22 @@ package final class StateStore: Sendable {
         self.migrations = migrations
         tables = try StateTables(environment, schema)
         try checkIdentity()
-        try useKeysOfState()
+        try activateStoredKeyTerm()
         guard !environment.hasChecksums else { return }
-        // An earlier release wrote it last. Checksums would make damaged rows pass every later verification.
+        // An earlier release wrote the state last. Its rows are checked first, since new checksums would make damaged
+        // rows pass every later verification.
         try checkRows()
         try environment.rebuildChecksums()
     }
 
-    /// Index of the last entry whose changes are committed: where a replay of the log begins after.
+    /// Returns the index of the last entry whose changes are committed. A replay of the log starts after it.
     package func committedIndex() throws -> UInt64 {
         try environment.read { txn in try position(in: txn).appliedIndex }
     }
 
     // MARK: Identity
 
-    /// Rows of `meta` that say which state this is.
+    /// Returns the rows of `meta` that identify the state's cluster, partition and region.
     static func identity(clusterID: String, scope: ARNScope) -> [(what: String, value: String)] {
         [("cluster", clusterID), ("partition", scope.partition), ("region", scope.region)]
     }
@@ -70,26 +72,26 @@ package final class StateStore: Sendable {
         try environment.read { txn in
             _ = try level(in: txn)
             for (what, value) in expected {
-                guard let found = try text(what, in: txn) else { throw StoreError.corrupted(table: tables.meta.name) }
+                guard let found = try metaText(what, in: txn) else { throw StoreError.corrupted(table: tables.meta.name) }
                 guard found == value else { throw StoreError.foreign(what: what, found: found, expected: value) }
             }
         }
     }
 
-    /// A row of `meta` that is text.
-    func text(_ name: String, in txn: borrowing some Transaction & ~Copyable) throws(LMDBError) -> String? {
+    /// Reads a text row of `meta`.
+    func metaText(_ name: String, in txn: borrowing some Transaction & ~Copyable) throws(LMDBError) -> String? {
         try tables.meta.raw.get(name.utf8.span.bytes, in: txn)?.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
     }
 
     // MARK: Rows, within a transaction
 
-    /// The opened row of a sealed table; nil if there is none.
+    /// Returns the decrypted row of a sealed table; nil if it does not exist.
     package func open(_ table: StateTable, key: RawSpan, in txn: borrowing some Transaction & ~Copyable) throws -> [UInt8]? {
         guard let sealed = try table.raw.get(key, in: txn) else { return nil }
         return try keyring.openRecord(sealed, table: table.name, key: key)
     }
 
-    /// Names the table in the error of a row that does not decode, which is all that `body` does.
+    /// Runs `body`, which must only decode a row, and reports any error as corruption of the table.
     package func decode<Value>(_ table: StateTable, _ body: () throws -> Value) throws(StoreError) -> Value {
         do { return try body() } catch { throw StoreError.corrupted(table: table.name) }
     }

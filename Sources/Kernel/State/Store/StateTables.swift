@@ -14,20 +14,20 @@ package final class StateTable: Sendable {
 
 /// The open tables of the replicated state. Each capability adds a property for each of its own.
 package final class StateTables: Sendable {
-    /// In the order of snapshots.
+    /// All tables, in snapshot order.
     package let all: [StateTable]
-    private let byPlace: [StateTable?]
+    private let bySnapshotOrder: [StateTable?]
 
     init(_ environment: Environment, _ schema: Schema) throws {
         var byPlace = [StateTable?](repeating: nil, count: Int(UInt8.max) + 1)
         let opened = try environment.openChecksummedTables(schema.tables.map { .init(name: $0.name, isMirrored: $0.isMirrored) })
-        for (table, raw) in zip(schema.tables, opened) { byPlace[Int(table.place)] = StateTable(name: table.name, raw: raw) }
-        self.byPlace = byPlace
+        for (table, raw) in zip(schema.tables, opened) { byPlace[Int(table.snapshotOrder)] = StateTable(name: table.name, raw: raw) }
+        self.bySnapshotOrder = byPlace
         all = byPlace.compactMap { $0 }
     }
 
     package subscript(description: TableDescription) -> StateTable {
-        guard let table = byPlace[Int(description.place)] else { preconditionFailure("the schema lacks the table '\(description.name)'") }
+        guard let table = bySnapshotOrder[Int(description.snapshotOrder)] else { preconditionFailure("the schema has no table '\(description.name)'") }
         return table
     }
 
@@ -46,26 +46,26 @@ package final class StateTables: Sendable {
 /// The kernel's tables.
 extension TableDescription {
     /// Account -> sealed ``AccountRecord``.
-    static let accounts = TableDescription("accounts", place: 5, sweep: .sealed(.accounts), verify: nil)
+    static let accounts = TableDescription("accounts", snapshotOrder: 5, sweep: .sealed(.accounts), verify: nil)
     /// Access key id -> sealed ``StoredAccessKey``.
     static let accessKeys = TableDescription(
-        "accessKeys", place: 6, sweep: .sealed(.accessKeys) { row, _, step in try step.renew(accessKey: row) }, verify: nil)
+        "accessKeys", snapshotOrder: 6, sweep: .sealed(.accessKeys) { row, _, step in try step.rewrap(accessKey: row) }, verify: nil)
     /// Node id -> sealed ``NodeRecord``. Rows are never deleted.
-    static let nodes = TableDescription("nodes", place: 7, sweep: .sealed(.nodes), verify: nil)
+    static let nodes = TableDescription("nodes", snapshotOrder: 7, sweep: .sealed(.nodes), verify: nil)
     /// SHA-256 of a join token's secret -> sealed ``JoinTokenRecord``.
-    static let joinTokens = TableDescription("joinTokens", place: 8, sweep: .sealed(.joinTokens), verify: nil)
-    /// A word -> what there is once per cluster, sealed: the ``ClusterRecord``, the ``PodTrust``, and records of capabilities.
+    static let joinTokens = TableDescription("joinTokens", snapshotOrder: 8, sweep: .sealed(.joinTokens), verify: nil)
+    /// Name -> a sealed cluster-wide record: the ``ClusterRecord``, the ``PodTrust``, or a record of a capability.
     static let cluster = TableDescription(
-        "cluster", place: 9, sweep: .sealed(.cluster) { row, key, step in try step.renew(clusterRow: row, at: key) }, verify: nil)
-    /// Proposal id -> outcome, of the last ``Limits/proposalsRemembered`` positions.
-    static let proposals = TableDescription("proposals", place: 10, sweep: nil, verify: nil, isMirrored: false)
-    /// Log index -> proposal id: the order in which proposals are forgotten.
-    static let proposalOrder = TableDescription("proposalOrder", place: 11, sweep: nil, verify: nil, isMirrored: false)
+        "cluster", snapshotOrder: 9, sweep: .sealed(.cluster) { row, key, step in try step.rewrap(clusterRow: row, at: key) }, verify: nil)
+    /// Proposal ID -> outcome, for the last ``StateLimits/proposalsRemembered`` log entries.
+    static let proposals = TableDescription("proposals", snapshotOrder: 10, sweep: nil, verify: nil, isMirrored: false)
+    /// Log index -> proposal ID, which gives the order in which proposals are pruned.
+    static let proposalOrder = TableDescription("proposalOrder", snapshotOrder: 11, sweep: nil, verify: nil, isMirrored: false)
     /// Account, key of the identity -> sealed record of a user, a group, a role or a policy. See ``ChangeIdentities``.
     package static let identities = TableDescription(
-        "identities", place: 13, sweep: .sealed(.identities) { row, key, step in try step.renew(identity: row, at: key).content ?? row }, verify: nil)
-    /// Node -> sealed ``AuditAnchor``; node and log index -> sealed ``AuditDebt``.
-    static let audit = TableDescription("audit", place: 22, sweep: .sealed(.audit), verify: nil, isMirrored: false)
-    /// Identity and ``MachinePosition``. Not part of the state hash, which it holds.
-    static let meta = TableDescription("meta", place: .max, sweep: nil, verify: nil, isMirrored: false)
+        "identities", snapshotOrder: 13, sweep: .sealed(.identities) { row, key, step in try step.rewrap(identity: row, at: key).content ?? row }, verify: nil)
+    /// Node -> sealed ``AuditAnchor``; node and log index -> sealed ``PendingAuditRecords``.
+    static let audit = TableDescription("audit", snapshotOrder: 22, sweep: .sealed(.audit), verify: nil, isMirrored: false)
+    /// The state's identity and its ``MachinePosition``. Not covered by the state hash, which it stores.
+    static let meta = TableDescription("meta", snapshotOrder: .max, sweep: nil, verify: nil, isMirrored: false)
 }

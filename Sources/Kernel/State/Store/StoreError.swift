@@ -14,7 +14,7 @@ package enum StoreError: Error, Equatable, CustomStringConvertible {
         case .foreign(let what, let found, let expected):
             "the data directory belongs to \(what) '\(found)', not '\(expected)'; start with the configuration that it was made with"
         case .unknownFormat(let found):
-            "the data directory has format \(found), and this version of conclave reads \(FeatureLevel.formatsInWords); start the version that wrote it, or a later one"
+            "the data directory has format \(found), and this version of conclave reads \(FeatureLevel.supportedFormatsText); start the version that wrote it, or a later one"
         }
     }
 }

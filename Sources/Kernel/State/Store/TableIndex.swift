@@ -1,18 +1,20 @@
 package import LMDB
 import Synchronization
 
-/// Sorts the rows of one table into groups, such as "failing rotations of this account".
+/// Classifies the rows of one table into groups, such as "failing rotations of this account".
 package protocol RowGroup: Hashable, Sendable {
     static var table: TableDescription { get }
 
-    /// The groups that a row is in, each with the time that orders the row in that group. It must not depend on a clock.
+    /// Returns the row's groups, each with the time that orders the row within that group. The result must not depend
+    /// on a clock.
     static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> [Self: Timestamp]
 }
 
-/// The rows of a table by group and time, so that findings and metrics read no row per secret.
+/// An index of a table's rows by group and time, so that findings and metrics need not read a row for each secret.
 ///
-/// Each node keeps its own in memory. It reads the whole table at the first use and after a snapshot was installed, and otherwise only the
-/// ``ChangedRows``. So it needs no level, and covers what older releases have stored.
+/// Each node keeps its own index in memory. It reads the whole table on first use and after a snapshot is installed,
+/// and otherwise only the ``ChangedRows``. It therefore needs no feature level, and covers rows that older releases
+/// stored.
 package struct TableIndex<Group: RowGroup>: Sendable {
     package struct Entry: Comparable, Sendable {
         package let time: Timestamp
@@ -30,10 +32,10 @@ package struct TableIndex<Group: RowGroup>: Sendable {
     /// The rows of a group with a time before `end`, oldest first.
     package func entries(of group: Group, before end: Timestamp) -> ArraySlice<Entry> {
         let all = entries[group] ?? []
-        return all.prefix(Self.place(of: Entry(time: end, key: []), in: all))
+        return all.prefix(Self.lowerBound(of: Entry(time: end, key: []), in: all))
     }
 
-    /// Nil if the row is not in the group.
+    /// Returns the row's time in the group; nil if the row is not in the group.
     package func time(of key: [UInt8], in group: Group) -> Timestamp? { groupsByRow[key]?.first { $0.group == group }?.time }
 
     fileprivate mutating func update(_ table: StateTable, of store: StateStore, _ txn: borrowing ReadTransaction) throws {
@@ -68,20 +70,20 @@ package struct TableIndex<Group: RowGroup>: Sendable {
                 added[group] = nil
                 continue
             }
-            let place = Self.place(of: Entry(time: time, key: key), in: entries[group] ?? [])
-            entries[group]?.remove(at: place)
+            let position = Self.lowerBound(of: Entry(time: time, key: key), in: entries[group] ?? [])
+            entries[group]?.remove(at: position)
             if entries[group]?.isEmpty == true { entries[group] = nil }
         }
         for (group, time) in added {
             let entry = Entry(time: time, key: key)
-            let place = Self.place(of: entry, in: entries[group] ?? [])
-            entries[group, default: []].insert(entry, at: place)
+            let position = Self.lowerBound(of: entry, in: entries[group] ?? [])
+            entries[group, default: []].insert(entry, at: position)
         }
         groupsByRow[key] = groups.isEmpty ? nil : groups.map { ($0.key, $0.value) }
     }
 
-    /// How many of the sorted entries come before `entry`.
-    private static func place(of entry: Entry, in sorted: [Entry]) -> Int {
+    /// Returns the number of sorted entries that precede `entry`, by binary search.
+    private static func lowerBound(of entry: Entry, in sorted: [Entry]) -> Int {
         var (low, high) = (0, sorted.count)
         while low < high {
             let middle = (low + high) / 2
@@ -92,19 +94,20 @@ package struct TableIndex<Group: RowGroup>: Sendable {
 }
 
 extension StateStore {
-    /// Brings the index of a table up to the last commit, and hands it to `body` with a transaction on that commit. `body` asks for no index.
+    /// Updates a table's index to the last commit, and calls `body` with it and a transaction on that commit. `body`
+    /// must not call `withIndex` itself.
     package func withIndex<Group: RowGroup, Result: Sendable>(
         _: Group.Type, _ body: (TableIndex<Group>, borrowing ReadTransaction) throws -> Result
     ) throws -> Result {
         let table = tables[Group.table]
         let id = ObjectIdentifier(Group.self)
-        return try table.indexes.withLock { kept in
-            // Out of its box, so that a change copies nothing.
-            var index = kept.removeValue(forKey: id) as? TableIndex<Group> ?? TableIndex()
-            defer { kept[id] = index }
+        return try table.indexes.withLock { indexes in
+            // Removes the index from the dictionary, so that updating it triggers no copy-on-write.
+            var index = indexes.removeValue(forKey: id) as? TableIndex<Group> ?? TableIndex()
+            defer { indexes[id] = index }
             return try environment.read { txn in
                 do { try index.update(table, of: self, txn) } catch {
-                    table.changedRows.noteAll(at: (try? position(in: txn).appliedIndex) ?? 0)
+                    table.changedRows.invalidateAll(at: (try? position(in: txn).appliedIndex) ?? 0)
                     throw error
                 }
                 return try body(index, txn)

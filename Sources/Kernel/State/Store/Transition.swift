@@ -4,35 +4,36 @@ internal import Crypto
 internal import Keyring
 package import LMDB
 
-/// What an applied entry leaves for the next one, so that each needs few allocations.
-package struct ApplyMemory: Sendable {
-    /// The last entry of the log that was opened.
+/// Buffers that are reused from one applied entry to the next, to avoid allocations.
+package struct ApplyBuffers: Sendable {
+    /// The most recently decrypted log entry.
     var entry: [UInt8] = []
-    /// The last record that was opened.
+    /// The most recently decrypted record.
     package var opened: [UInt8] = []
-    /// The last row that was written, before it was sealed.
+    /// The plaintext of the most recently written row.
     package var encoded: [UInt8] = []
 }
 
 /// One step of the state machine: applies one mutation at one log index inside a write transaction.
 ///
-/// Every change goes through ``put(_:key:value:in:)``, ``seal(_:key:plaintext:in:)`` and ``delete(_:key:in:)``, which also feed the running state
-/// hash: `SHA-256(previous hash || index || term || every change in order)`. Only ``DeferredDebts`` come into the hash before they come into their
-/// table. Each family of commands has its rules in an extension.
+/// Every change goes through ``put(_:key:value:in:)``, ``seal(_:key:plaintext:in:)`` or ``delete(_:key:in:)``, which
+/// also update the running state hash: `SHA-256(previous hash || index || term || every change in order)`. Only
+/// ``DeferredPendingRecords`` enter the hash before they enter their table. Each family of commands has its rules in an
+/// extension.
 package struct Transition {
     package let store: StateStore
     package let mutation: Mutation
     package let index: UInt64
     private let term: UInt64
     package private(set) var position: MachinePosition
-    /// No value that was there before this step has a higher number.
+    /// The highest value number that existed before this step.
     package let lastValueNumber: UInt64
     private var hasher: SHA256Hasher
-    package var memory: ApplyMemory
-    /// For the ``AuditDebt`` of this step.
-    var acts: [AuditRecord] = []
-    let deferred: DeferredDebts
-    /// Changes so far. A command that is refused has made none.
+    package var buffers: ApplyBuffers
+    /// The system events for this step's ``PendingAuditRecords``.
+    var systemEvents: [AuditRecord] = []
+    let deferred: DeferredPendingRecords
+    /// The number of changes so far. A refused command must have made none.
     private(set) var changeCount = 0
 
     enum Change: UInt8 {
@@ -41,8 +42,8 @@ package struct Transition {
     }
 
     init(
-        _ store: StateStore, _ mutation: Mutation, at index: UInt64, term: UInt64, from position: MachinePosition, with memory: ApplyMemory,
-        deferring deferred: DeferredDebts
+        _ store: StateStore, _ mutation: Mutation, at index: UInt64, term: UInt64, from position: MachinePosition, with buffers: ApplyBuffers,
+        deferring deferred: DeferredPendingRecords
     ) {
         self.deferred = deferred
         self.store = store
@@ -50,7 +51,7 @@ package struct Transition {
         self.index = index
         self.term = term
         self.position = position
-        self.memory = memory
+        self.buffers = buffers
         lastValueNumber = position.nextValueNumber - 1
         hasher = position.beginHash(at: index, term: term)
     }
@@ -61,40 +62,40 @@ package struct Transition {
 
     package mutating func put(_ table: StateTable, key: RawSpan, value: RawSpan, in txn: inout WriteTransaction) throws(LMDBError) {
         try table.raw.put(key, value, in: &txn)
-        record(.put, table, key, value)
+        recordChange(.put, table, key, value)
     }
 
-    /// Stores a row under a key above all others of its table.
+    /// Stores a row whose key sorts after all other keys of its table.
     package mutating func append(_ table: StateTable, key: RawSpan, value: RawSpan, in txn: inout WriteTransaction) throws(LMDBError) {
         try table.raw.append(key, value, in: &txn)
-        record(.put, table, key, value)
+        recordChange(.put, table, key, value)
     }
 
-    /// Seals a row where it is stored. The log index is its revision: it grows with every write.
+    /// Encrypts a row directly into its storage. The row's revision is the log index, so it grows with every write.
     package mutating func seal(_ table: StateTable, key: RawSpan, plaintext: RawSpan, in txn: inout WriteTransaction) throws {
         try table.raw.put(key, byteCount: Keyring.sealedByteCount(plaintext.byteCount), in: &txn) { row in
             try store.keyring.sealRecord(plaintext, table: table.name, key: key, revision: index, term: position.keyTerm, into: row)
-            record(.put, table, key, RawSpan(_unsafeBytes: UnsafeRawBufferPointer(row)))
+            recordChange(.put, table, key, RawSpan(_unsafeBytes: UnsafeRawBufferPointer(row)))
         }
     }
 
     /// Seals the row that `encode` writes.
     package mutating func seal(_ table: StateTable, key: RawSpan, in txn: inout WriteTransaction, _ encode: (inout [UInt8]) -> Void) throws {
         var plaintext: [UInt8] = []
-        swap(&plaintext, &memory.encoded)
+        swap(&plaintext, &buffers.encoded)
         plaintext.removeAll(keepingCapacity: true)
         encode(&plaintext)
         try seal(table, key: key, plaintext: plaintext.span.bytes, in: &txn)
-        swap(&plaintext, &memory.encoded)
+        swap(&plaintext, &buffers.encoded)
     }
 
     package mutating func delete(_ table: StateTable, key: RawSpan, in txn: inout WriteTransaction) throws(LMDBError) {
         guard try table.raw.delete(key, in: &txn) else { return }
-        record(.delete, table, key, RawSpan())
+        recordChange(.delete, table, key, RawSpan())
     }
 
-    /// Feeds the hash, and tells the table's index.
-    mutating func record(_ change: Change, _ table: StateTable, _ key: RawSpan, _ value: RawSpan) {
+    /// Adds the change to the state hash, and reports it to the table's indexes.
+    mutating func recordChange(_ change: Change, _ table: StateTable, _ key: RawSpan, _ value: RawSpan) {
         let header = ShortBytes {
             $0.write(change.rawValue)
             $0.write(table.name)
@@ -104,35 +105,36 @@ package struct Transition {
         hasher.update(header.span.bytes)
         hasher.update(value)
         changeCount += 1
-        table.changedRows.note(key, at: index)
+        table.changedRows.recordChange(key, at: index)
     }
 
-    /// Rows are sealed under the keys of that term from here on, and this node encrypts under them.
+    /// Switches to a key term. From now on rows are sealed under its keys, and this node encrypts with them.
     mutating func useKeys(of term: UInt32) {
         position.keyTerm = term
         store.keyring.use(term: term)
     }
 
-    /// Takes the next number for a resource. A command that is refused must not.
+    /// Allocates the next resource number. A command must not call this if it may still be refused.
     package mutating func takeResourceNumber() -> UInt64 {
         defer { position.nextResourceNumber += 1 }
         return position.nextResourceNumber
     }
 
-    /// Takes the next number for a row that is appended, such as a value. A command that is refused must not.
+    /// Allocates the next number for an appended row, such as a value. A command must not call this if it may still be
+    /// refused.
     package mutating func takeValueNumber() -> UInt64 {
         defer { position.nextValueNumber += 1 }
         return position.nextValueNumber
     }
 
-    /// The number that will be taken next.
+    /// The number that ``takeValueNumber()`` will return next.
     package var nextValueNumber: UInt64 { position.nextValueNumber }
 
-    /// Ends the step: the position moves to this entry, and the hash covers it.
-    mutating func finish(in txn: inout WriteTransaction) throws(LMDBError) -> ApplyMemory {
+    /// Ends the step: advances the position to this entry and stores the new state hash.
+    mutating func finish(in txn: inout WriteTransaction) throws(LMDBError) -> ApplyBuffers {
         var end = position
         end.advance(to: index, term: term, hash: hasher.finalize())
         try store.setPosition(end, in: &txn)
-        return memory
+        return buffers
     }
 }

@@ -1,14 +1,14 @@
 import Keyring
 import LMDB
 
-/// A state is not what was written. The cause names tables, pages and resources, never a value.
+/// The stored state differs from what was written. The cause may name tables, pages and resources, but never a value.
 package struct StateDamage: Error, Equatable, CustomStringConvertible {
     /// A clause such as "the rows of the table "policies" do not match its checksum".
     package let cause: String
 
     package init(cause: String) { self.cause = cause }
 
-    /// - Returns: Nil for an error that a sound state can cause too, such as a full disk.
+    /// - Returns: Nil for an error that an intact state can cause too, such as a full disk.
     package init?(_ error: any Error) {
         switch error {
         case let damage as StateDamage: self = damage
@@ -22,7 +22,7 @@ package struct StateDamage: Error, Equatable, CustomStringConvertible {
 
     package var description: String { "the state file is damaged: \(cause)" }
 
-    /// Runs `body`, and throws a ``StateDamage`` in place of each error that means one.
+    /// Runs `body`, and converts any error that indicates damage into a ``StateDamage``.
     package static func translating<Result>(_ body: () throws -> Result) throws -> Result {
         do { return try body() } catch { throw StateDamage(error) ?? error }
     }

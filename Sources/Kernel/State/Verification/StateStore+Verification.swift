@@ -3,7 +3,7 @@ import Keyring
 import LMDB
 import Synchronization
 
-/// Finds out whether the stored rows are those that were written.
+/// Verifies that the stored rows are those that were written.
 extension StateStore {
     /// Verifies the state file of a directory before LMDB opens it. A missing file passes.
     ///
@@ -15,18 +15,18 @@ extension StateStore {
             try reader.forEachRow(of: TableDescription.meta.name) { key, value in
                 if key.text == "format" { format = UInt8(value.text) }
             }
-            guard format != nil || reader.filledTables.isEmpty else { throw StateDamage(cause: "it does not say which format it has") }
+            guard format != nil || reader.nonEmptyTables.isEmpty else { throw StateDamage(cause: "it does not say which format it has") }
             // Opening the state refuses a format that this release does not know.
             guard let level = format.flatMap({ FeatureLevel(format: $0) }) else { return }
-            // Below this level an earlier release may have run, and `init` checks the rows.
+            // Below this level, an earlier release without checksums may have run; `init` then checks the rows.
             guard level < .v0_10 else { throw StateDamage(cause: "its checksums are missing or outdated") }
-            if let name = reader.filledTables.first(where: { schema.table(named: $0) == nil }) {
+            if let name = reader.nonEmptyTables.first(where: { schema.table(named: $0) == nil }) {
                 throw StateDamage(cause: "it has a table \(name.debugDescription), which does not exist")
             }
         }
     }
 
-    /// Verifies the last commit against its checksums, while the state is in use. Any thread.
+    /// Verifies the last commit against its checksums while the state is in use. Callable from any thread.
     ///
     /// - Parameter didRead: Called with the number of bytes after each read. Freed pages are not reused until this returns.
     /// - Throws: ``StateDamage``, `LMDBError`, or what `didRead` throws.
@@ -39,9 +39,10 @@ extension StateStore {
         }
     }
 
-    /// Opens every sealed row and every value, and compares the tables that depend on each other. For rows that have no checksums yet.
+    /// Decrypts every sealed row and every value, and cross-checks tables that depend on each other. Meant for rows
+    /// that have no checksums yet.
     ///
-    /// - Returns: What the ``TableDescription/verify`` of each table has counted, by its name.
+    /// - Returns: The counts from each table's ``TableDescription/verify``, by table name.
     /// - Throws: ``StateDamage``, `LMDBError`.
     @discardableResult
     package func checkRows() throws -> [String: TableCheck] {
@@ -51,12 +52,12 @@ extension StateStore {
                 try environment.read { txn in
                     try tables[table].raw.forEach(in: txn) { key, sealed in
                         guard (try? keyring.openRecord(sealed, table: table.name, key: key, into: &plaintext)) == nil else { return .continue }
-                        throw StateDamage(unopenedRow: key, of: table.name)
+                        throw StateDamage(undecryptableRow: key, of: table.name)
                     }
                 }
             }
             var checks: [String: TableCheck] = [:]
-            // From the last table to the first, so that a missing key is named before the values that it would have opened.
+            // Goes in reverse order, so that a missing key is reported before the values that it would have decrypted.
             for table in schema.tables.reversed() { checks[table.name] = try table.verify?(self) }
             return checks
         }
@@ -64,33 +65,33 @@ extension StateStore {
 
     // MARK: Trust
 
-    /// False once a read has met damage, or ``isQuarantined`` is set. The node then answers no client.
+    /// False once a read has found damage, or while ``isQuarantined`` is set. The node then serves no clients.
     package var isTrusted: Bool { !isQuarantined && !environment.hasSeenDamage }
 
-    /// Set by the node, when the state is known to be damaged or differs from that of the majority.
+    /// Set by the node when the state is known to be damaged, or differs from that of the majority.
     package var isQuarantined: Bool {
         get { quarantined.load(ordering: .relaxed) }
         set { quarantined.store(newValue, ordering: .relaxed) }
     }
 
-    /// Asks for a verification, because a row did not open or contradicted another.
-    package func suspectDamage() { suspicionHandler.withLock { $0 }?() }
+    /// Requests a verification, because a row failed to decrypt or contradicted another.
+    package func suspectDamage() { suspectedDamageHandler.withLock { $0 }?() }
 
-    /// - Parameter handler: Called by ``suspectDamage()``, and when a read meets damage. It must not block.
-    package func onSuspicion(_ handler: (@Sendable () -> Void)?) {
-        suspicionHandler.withLock { $0 = handler }
+    /// - Parameter handler: Called by ``suspectDamage()``, and when a read finds damage. It must not block.
+    package func onSuspectedDamage(_ handler: (@Sendable () -> Void)?) {
+        suspectedDamageHandler.withLock { $0 = handler }
         environment.onDamage(handler)
     }
 }
 
 extension StateDamage {
-    init(unopenedRow key: RawSpan, of table: String) {
+    init(undecryptableRow key: RawSpan, of table: String) {
         cause = "the row \(StateKeys.describe(key.array)) of the table \"\(table)\" does not decrypt"
     }
 }
 
 extension StateKeys {
-    /// A key for people. Most are an account or a number, followed by a name.
+    /// Formats a key for display. Most keys are an account or a number, followed by a name.
     package static func describe(_ key: [UInt8]) -> String {
         func text(_ bytes: some Collection<UInt8>) -> String {
             let words = bytes.split { !(0x21...0x7E).contains($0) }.map { String(decoding: $0, as: UTF8.self) }

@@ -7,7 +7,7 @@ internal import JSON
 internal import NIOCore
 internal import TLS
 
-/// `conclave render`: a template with its secrets filled in, whole or not at all.
+/// `conclave render`: fills secrets into a template. Nothing is written unless every placeholder can be filled.
 package struct RenderCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "render", abstract: "Fill the secrets into a template of a configuration file.",
@@ -53,21 +53,21 @@ package struct RenderCommand: AsyncParsableCommand {
         let (text, readings) = try await client.readOnce(template.references, template.render)
         if let file { try file.write(text, at: try file.locate()) }
         if options.format == .json {
-            FileHandles.print(report(text, readings.distinctReadings(of: template.references)))
+            FileHandles.print(report(text, readings.distinctVersions(of: template.references)))
         } else if file == nil {
             try Self.print(text)
         }
     }
 
-    private func outputFile() throws(CommandFailure) -> PlacedFile? {
+    private func outputFile() throws(CommandFailure) -> OutputFile? {
         guard let output else { return nil }
-        return PlacedFile(
-            path: try Given(text: output, origin: "--output").read(Reader.file),
-            mode: try mode.map { Given(text: $0, origin: "--mode") }?.read(PlacedSecret.mode(_:)) ?? PlacedSecret.modeDefault,
-            owner: try owner.map { Given(text: $0, origin: "--owner") }?.read(FileOwner.read))
+        return OutputFile(
+            path: try RawSetting(text: output, origin: "--output").parse(SettingParser.file),
+            mode: try mode.map { RawSetting(text: $0, origin: "--mode") }?.parse(SecretFileSpec.mode(_:)) ?? SecretFileSpec.modeDefault,
+            owner: try owner.map { RawSetting(text: $0, origin: "--owner") }?.parse(FileOwner.read))
     }
 
-    /// A program gets the exact bytes. A terminal gets no control characters.
+    /// Writes the exact bytes, except to a terminal, which gets no control characters.
     private static func print(_ text: SecretBytes) throws(CommandFailure) {
         let isWritten = text.withUnsafeBytes {
             isatty(STDOUT_FILENO) == 1 ? FileHandles.write($0) : FileHandles.writeUnchanged($0, to: STDOUT_FILENO)
@@ -75,7 +75,7 @@ package struct RenderCommand: AsyncParsableCommand {
         guard isWritten else { throw CommandFailure(description: "the output could not be written: \(String(cString: strerror(errno)))") }
     }
 
-    private func report(_ text: SecretBytes, _ used: [Reading]) -> SecretBytes {
+    private func report(_ text: SecretBytes, _ used: [FetchedVersion]) -> SecretBytes {
         var json = JSONWriter()
         json.object { json in
             if let output { json.member("path", output) } else { json.member("text", secretText: text) }

@@ -3,10 +3,10 @@ internal import CommandLine
 internal import Crypto
 internal import Encodings
 
-/// A text with placeholders for secrets, and no logic. Only the text is searched for placeholders, never a value.
+/// A text with placeholders for secrets, and no logic. Substituted values are never scanned for placeholders.
 struct Template: Sendable {
     struct Placeholder: Sendable {
-        let reference: Reference
+        let reference: ValueReference
         let filters: [TemplateFilter]
         let line: Int
     }
@@ -16,7 +16,7 @@ struct Template: Sendable {
         case placeholder(Placeholder)
     }
 
-    /// Of the result. Many placeholders, or many filters in a row, multiply a value's size.
+    /// The maximum size of the rendered result. Many placeholders or chained filters can multiply a value's size.
     static let byteCountMax = 16 << 20
 
     let path: String
@@ -24,19 +24,19 @@ struct Template: Sendable {
 
     init(path: String) throws(CommandFailure) { try self.init(try TextFile.read(path), path: path) }
 
-    /// - Throws: ``CommandFailure`` with the line of the first placeholder that is wrong.
+    /// - Throws: ``CommandFailure`` with the line of the first invalid placeholder.
     init(_ text: String, path: String) throws(CommandFailure) {
         self.path = path
         var parser = TemplateParser(text)
-        do throws(Objection) { parts = try parser.parts() } catch {
+        do throws(InvalidValue) { parts = try parser.parts() } catch {
             throw CommandFailure(description: "line \(parser.line) of '\(path)': \(error.reason)")
         }
     }
 
-    var references: [Reference] { parts.compactMap { if case .placeholder(let placeholder) = $0 { placeholder.reference } else { nil } } }
+    var references: [ValueReference] { parts.compactMap { if case .placeholder(let placeholder) = $0 { placeholder.reference } else { nil } } }
 
     /// - Throws: ``ClientFailure`` with the line of the first placeholder that cannot be filled.
-    func render(_ readings: Readings) throws(ClientFailure) -> SecretBytes {
+    func render(_ readings: FetchedVersions) throws(ClientFailure) -> SecretBytes {
         var (pieces, byteCount) = ([SecretBytes](), 0)
         for part in parts {
             let piece =
@@ -56,15 +56,15 @@ struct Template: Sendable {
 
     private static let tooLarge = "larger than \(byteCountMax >> 20) MiB"
 
-    private func value(of placeholder: Placeholder, in readings: Readings) throws(ClientFailure) -> SecretBytes {
+    private func value(of placeholder: Placeholder, in readings: FetchedVersions) throws(ClientFailure) -> SecretBytes {
         let place = "line \(placeholder.line) of '\(path)'"
         var value: SecretBytes
-        do throws(ClientFailure) { value = try readings.value(of: placeholder.reference) } catch { throw error.about(place) }
-        do throws(Objection) {
+        do throws(ClientFailure) { value = try readings.value(of: placeholder.reference) } catch { throw error.withContext(place) }
+        do throws(InvalidValue) {
             if placeholder.filters.isEmpty { try TemplateFilter.requireText(value, allowsNUL: false) }
             for filter in placeholder.filters {
                 value = try filter.apply(to: value)
-                guard value.count <= Self.byteCountMax else { throw Objection("becomes \(Self.tooLarge); use fewer filters") }
+                guard value.count <= Self.byteCountMax else { throw InvalidValue("becomes \(Self.tooLarge); use fewer filters") }
             }
         } catch { throw ClientFailure("\(place): the value of '\(placeholder.reference)' \(error.reason)") }
         return value

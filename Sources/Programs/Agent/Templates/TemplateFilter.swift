@@ -2,21 +2,21 @@ internal import CommandLine
 internal import Crypto
 internal import Encodings
 
-/// Writes a value so that the reader of a format gets exactly that value back, as one value.
+/// Escapes or encodes a value so that a parser of the target format reads it back unchanged, as a single value.
 enum TemplateFilter: String, CaseIterable, Sendable {
     case json, yaml, url, shell, base64
 
-    static func read(_ name: String) throws(Objection) -> TemplateFilter {
+    static func read(_ name: String) throws(InvalidValue) -> TemplateFilter {
         guard let filter = TemplateFilter(rawValue: name) else {
-            throw Objection("there is no filter '\(name)'; use \(allCases.map(\.rawValue).joined(separator: ", "))")
+            throw InvalidValue("there is no filter '\(name)'; use \(allCases.map(\.rawValue).joined(separator: ", "))")
         }
         return filter
     }
 
     var addsQuotes: Bool { self == .json || self == .yaml || self == .shell }
 
-    /// - Throws: ``Objection`` for a value that the format cannot hold.
-    func apply(to value: SecretBytes) throws(Objection) -> SecretBytes {
+    /// - Throws: ``InvalidValue`` if the format cannot represent the value.
+    func apply(to value: SecretBytes) throws(InvalidValue) -> SecretBytes {
         if addsQuotes { try Self.requireText(value, allowsNUL: self != .shell) }
         return value.withUnsafeBytes { bytes in
             switch self {
@@ -28,15 +28,16 @@ enum TemplateFilter: String, CaseIterable, Sendable {
         }
     }
 
-    static func requireText(_ value: SecretBytes, allowsNUL: Bool) throws(Objection) {
-        let (isBroken, hasNUL) = value.withUnsafeBytes { bytes in
+    static func requireText(_ value: SecretBytes, allowsNUL: Bool) throws(InvalidValue) {
+        let (isInvalidUTF8, hasNUL) = value.withUnsafeBytes { bytes in
             (transcode(bytes.makeIterator(), from: UTF8.self, to: UTF8.self, stoppingOnError: true, into: { _ in }), bytes.contains(0))
         }
-        guard !isBroken else { throw Objection("is not UTF-8 text; use |base64") }
-        guard allowsNUL || !hasNUL else { throw Objection("has a NUL byte; use |base64") }
+        guard !isInvalidUTF8 else { throw InvalidValue("is not UTF-8 text; use |base64") }
+        guard allowsNUL || !hasNUL else { throw InvalidValue("has a NUL byte; use |base64") }
     }
 
-    /// Runs `write` twice, first to count: an array that grows would leave copies of the value behind.
+    /// Runs `write` twice, first only to count the bytes, since a growing array would leave copies of the value in
+    /// memory.
     private static func collect(_ write: ((UInt8) -> Void) -> Void) -> SecretBytes {
         var count = 0
         write { _ in count += 1 }
@@ -46,7 +47,7 @@ enum TemplateFilter: String, CaseIterable, Sendable {
         }
     }
 
-    /// A string of JSON that is also one of YAML 1.1 and 1.2.
+    /// Writes a JSON string that is also a valid string in YAML 1.1 and 1.2.
     private static func doubleQuote(_ text: UnsafeRawBufferPointer, _ put: (UInt8) -> Void) {
         put(UInt8(ascii: "\""))
         var (parser, bytes) = (Unicode.UTF8.ForwardParser(), text.makeIterator())
@@ -56,7 +57,7 @@ enum TemplateFilter: String, CaseIterable, Sendable {
         put(UInt8(ascii: "\""))
     }
 
-    /// Beyond JSON's own: what YAML does not allow in a file, or takes for a line break.
+    /// Escapes what JSON requires, plus the characters that YAML forbids or treats as line breaks.
     private static func escape(_ scalar: Unicode.Scalar) -> String? {
         switch scalar {
         case "\"": #"\""#

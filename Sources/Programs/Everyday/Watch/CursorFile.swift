@@ -1,16 +1,16 @@
 internal import CommandLine
 internal import Glibc
 
-/// Where `conclave secret watch` keeps its cursor between two runs.
+/// The file in which `conclave secret watch` saves its cursor between runs.
 struct CursorFile: Sendable {
     private static let cursorByteCountMax = 256
 
     let path: String
 
-    init(path: String) throws(CommandFailure) { self.path = try Given(text: path, origin: "--cursor-file").read(Reader.path) }
+    init(path: String) throws(CommandFailure) { self.path = try RawSetting(text: path, origin: "--cursor-file").parse(SettingParser.path) }
 
-    /// - Returns: Nil for a file that is missing or empty.
-    /// - Throws: For a file that is something else, so that ``write(_:)`` does not replace it.
+    /// - Returns: Nil if the file is missing or empty.
+    /// - Throws: If the file is not a cursor file, so that ``write(_:)`` does not overwrite it.
     func read() throws(CommandFailure) -> String? {
         var status = stat()
         if lstat(path, &status) != 0 {

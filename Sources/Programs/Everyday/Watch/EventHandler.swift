@@ -5,34 +5,35 @@ internal import Glibc
 internal import Logging
 internal import Processes
 
-/// What `conclave secret watch` does with an event.
+/// The action that `conclave secret watch` takes for each event.
 enum EventHandler: Sendable {
     case show(OutputFormat)
-    /// For /bin/sh. It keeps the credentials, since it usually reads the secret.
+    /// A command line for /bin/sh. It inherits the credentials, since it usually reads the secret.
     case command(String)
 
-    /// Retries a command until it succeeds: the events behind this one wait in the cluster meanwhile.
+    /// Prints the event or runs the command. A command is retried until it succeeds; later events wait in the cluster
+    /// meanwhile.
     ///
     /// - Throws: `CancellationError`.
     func handle(_ event: WatchEvent, logger: Logger) async throws {
         switch self {
         case .show(let format): FileHandles.print(format == .json ? JSONText.line(event) : event.text)
         case .command(let text):
-            var retry = Schedule(due: .now)
+            var retry = RetrySchedule(due: .now)
             while let problem = try await Self.run(text, for: event) {
                 logger.warning("the command failed; retrying", metadata: ["secret": "\(event.name ?? "")", "reason": "\(problem)"])
-                retry.fail(at: .now, jitter: .random(in: 0...1))
+                retry.recordFailure(at: .now, jitter: .random(in: 0...1))
                 try await Task.sleep(until: retry.due)
             }
         }
     }
 
-    /// - Returns: Why the command failed.
+    /// - Returns: The reason that the command failed; nil on success.
     private static func run(_ text: String, for event: WatchEvent) async throws -> String? {
         try Task.checkCancellation()
         let command: RunningCommand
         do throws(CommandFailure) { command = try start(text, for: event) } catch { return error.description }
-        guard let ending = await command.end() else {
+        guard let ending = await command.waitForExit() else {
             command.terminate()
             throw CancellationError()
         }
@@ -40,14 +41,14 @@ enum EventHandler: Sendable {
     }
 
     private static func start(_ text: String, for event: WatchEvent) throws(CommandFailure) -> RunningCommand {
-        let input = try OpenFile.inMemory([SecretBytes(utf8: JSONText.line(event))])
+        let input = try OwnedDescriptor.inMemory([SecretBytes(utf8: JSONText.line(event))])
         let variables = event.variables
         let entries = variables.map { strdup("\($0.key)=\($0.value)") }
         defer {
             for entry in entries { free(entry) }
             withExtendedLifetime(input) {}
         }
-        let environment = Variables.entries { variables[$0] == nil } + entries + [nil]
-        return try RunningCommand(text, environment: environment, input: input.number, output: STDOUT_FILENO)
+        let environment = EnvironmentVariables.entries { variables[$0] == nil } + entries + [nil]
+        return try RunningCommand(text, environment: environment, input: input.rawValue, output: STDOUT_FILENO)
     }
 }

@@ -41,7 +41,7 @@ struct SecretWatchCommand: AsyncParsableCommand {
         if let pattern = (names + prefix).first(where: { $0.contains("*") }) {
             throw ValidationError("'\(pattern.asOneLine)' is a pattern; give the start of the names with --prefix, without '*'")
         }
-        if let path = names.first(where: { $0.hasPrefix(Reference.parameterMark) && $0.hasSuffix("/") }) {
+        if let path = names.first(where: { $0.hasPrefix(ValueReference.parameterPrefix) && $0.hasSuffix("/") }) {
             throw ValidationError("'\(path.asOneLine)' is a path; to watch the parameters below it, give it with --prefix")
         }
     }
@@ -50,7 +50,7 @@ struct SecretWatchCommand: AsyncParsableCommand {
         let events = ProcessEvents(hangup: .stop)
         let logger = Logger(label: "conclave.watch") { _ in JSONLogHandler(logLevel: .notice) }
         let loop = WatchLoop(
-            references: try names.map(Self.reference), prefixes: prefix.filter { Reference.parameterPart(of: $0) == nil }, paths: try paths(),
+            references: try names.map(Self.reference), prefixes: prefix.filter { ValueReference.parameterPart(of: $0) == nil }, paths: try paths(),
             client: try FailoverClient(try identity.source()),
             file: try cursorFile.map { try CursorFile(path: $0) }, handler: exec.map { .command($0) } ?? .show(format), logger: logger)
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -61,9 +61,9 @@ struct SecretWatchCommand: AsyncParsableCommand {
         }
     }
 
-    private static func reference(_ name: String) throws -> Reference {
-        guard Reference.parameterPart(of: name) != nil else { return Reference(id: name) }
-        let reference = try Given(text: name, origin: "NAME").read(Reference.read)
+    private static func reference(_ name: String) throws -> ValueReference {
+        guard ValueReference.parameterPart(of: name) != nil else { return ValueReference(id: name) }
+        let reference = try RawSetting(text: name, origin: "NAME").parse(ValueReference.parse)
         guard reference.source.stage == nil, reference.source.versionID == nil else {
             throw ValidationError("'\(name)' names a version, but only a whole parameter can be watched; leave out the part from the last ':' on")
         }
@@ -72,8 +72,8 @@ struct SecretWatchCommand: AsyncParsableCommand {
 
     private func paths() throws -> [String] {
         try prefix.compactMap { text in
-            guard let part = Reference.parameterPart(of: text) else { return nil }
-            return try Given(text: text, origin: "--prefix").read { _ throws(Objection) in try Reference.readParameterPath(part) }
+            guard let part = ValueReference.parameterPart(of: text) else { return nil }
+            return try RawSetting(text: text, origin: "--prefix").parse { _ throws(InvalidValue) in try ValueReference.parseParameterPath(part) }
         }
     }
 }

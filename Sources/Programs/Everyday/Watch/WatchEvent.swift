@@ -20,7 +20,7 @@ struct WatchEvent: Encodable, Sendable {
 
     var text: String { [time, event.rawValue, name, versionId].compactMap { $0?.asOneLine }.joined(separator: "  ") + "\n" }
 
-    /// Each is always set, so that none is inherited.
+    /// The environment variables for the command. All are always set, so that none is inherited.
     var variables: [String: String] {
         ["SECRET_EVENT": event.rawValue, "SECRET_NAME": name ?? "", "SECRET_ARN": arn ?? "", "SECRET_VERSION_ID": versionId ?? ""]
     }
@@ -28,8 +28,8 @@ struct WatchEvent: Encodable, Sendable {
 
 extension WatchEvent {
     init(_ change: SecretChange) {
-        // A secret may have the same name, and `conclave secret get` takes this form.
-        let name = change.kind == .parameter ? Reference.parameterMark + change.name : change.name
+        // Prefix a parameter's name, since a secret may have the same name. `conclave secret get` accepts this form.
+        let name = change.kind == .parameter ? ValueReference.parameterPrefix + change.name : change.name
         self.init(
             event: change.isDeleted ? .deleted : .changed, name: name, arn: change.arn, time: change.time, versionId: change.versionID,
             labels: change.isDeleted ? nil : change.labels)

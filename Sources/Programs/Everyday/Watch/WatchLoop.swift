@@ -3,18 +3,18 @@ internal import CommandLine
 internal import JSON
 internal import Logging
 
-/// Hands each change to a handler at least once, in order.
+/// Delivers each change to a handler at least once, in order.
 struct WatchLoop: Sendable {
-    let references: [Reference]
+    let references: [ValueReference]
     let prefixes: [String]
-    /// Of parameters.
+    /// The parameter paths to watch.
     let paths: [String]
     let client: FailoverClient
     let file: CursorFile?
     let handler: EventHandler
     let logger: Logger
 
-    /// Until the task is cancelled.
+    /// Runs until the task is cancelled.
     ///
     /// - Throws: If the first call fails, or the cluster refuses a later one.
     func run() async throws {
@@ -23,7 +23,7 @@ struct WatchLoop: Sendable {
             WatchTargets(references, prefixes: prefixes, paths: paths), after: saved, settings: client.settings, nodes: client.nodes, logger: logger)
         var page: ChangePage
         do throws(ClientFailure) { page = try await watch.next() } catch { throw explained(error, hasCursor: saved != nil) }
-        // Nothing was missed before a first start.
+        // On a first start there are no missed changes to report, so only save the cursor.
         if saved != nil { try await handle(page) } else { try file?.write(page.cursor) }
         await warnOfMissingNames()
         logger.notice("watching for changes")
@@ -39,7 +39,7 @@ struct WatchLoop: Sendable {
     }
 
     private func next(of watch: inout WatchClient) async throws -> ChangePage {
-        var retry = Schedule(due: .now)
+        var retry = RetrySchedule(due: .now)
         var last: ClientFailure?
         while true {
             do throws(ClientFailure) {
@@ -48,12 +48,13 @@ struct WatchLoop: Sendable {
                 return page
             } catch {
                 try Task.checkCancellation()
-                // A session or key may have been replaced during the wait, so a refusal counts only when it is repeated.
-                guard error.mayPass || last?.mayPass != false else { throw explained(error, hasCursor: false) }
+                // A session or key may have been replaced during the wait, so a non-retryable error is fatal only when
+                // it occurs twice in a row.
+                guard error.isRetryable || last?.isRetryable != false else { throw explained(error, hasCursor: false) }
                 if last == nil { logger.warning("cannot watch for changes; retrying", metadata: ["reason": "\(error)"]) }
                 last = error
             }
-            retry.fail(at: .now, jitter: .random(in: 0...1))
+            retry.recordFailure(at: .now, jitter: .random(in: 0...1))
             try await Task.sleep(until: retry.due)
         }
     }
@@ -64,7 +65,8 @@ struct WatchLoop: Sendable {
         return ClientFailure("\(failure) (if '\(file.path)' is damaged, remove it to watch from now on)")
     }
 
-    /// The cluster says nothing about a secret that does not exist, so a mistyped name would be watched in vain.
+    /// Warns about names that do not exist. The cluster does not report them, so a mistyped name would otherwise be
+    /// watched in vain.
     private func warnOfMissingNames() async {
         var client = client
         for source in references.map(\.source) {
@@ -76,9 +78,9 @@ struct WatchLoop: Sendable {
             }
             guard let answer = try? await client.call("DescribeSecret", { $0.member("SecretId", name) }) else { break }
             guard answer.code == "ResourceNotFoundException" else { continue }
-            var facts: Logger.Metadata = ["secret": "\(name)"]
-            facts["hint"] = await client.suggestion(for: name).map { "\($0)" }
-            logger.warning("there is no such secret yet", metadata: facts)
+            var metadata: Logger.Metadata = ["secret": "\(name)"]
+            metadata["hint"] = await client.suggestion(for: name).map { "\($0)" }
+            logger.warning("there is no such secret yet", metadata: metadata)
         }
         await client.close()
     }

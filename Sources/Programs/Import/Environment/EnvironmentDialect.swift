@@ -1,4 +1,4 @@
-/// The program for which a `.env` file was written. There is no standard, and they read many lines differently.
+/// The tool for which a `.env` file was written. There is no standard, and tools interpret many lines differently.
 enum EnvironmentDialect: String, CaseIterable {
     /// `source` in bash.
     case shell
@@ -7,6 +7,6 @@ enum EnvironmentDialect: String, CaseIterable {
     case pythonDotenv = "python-dotenv"
     /// `node --env-file` and `util.parseEnv`.
     case node
-    /// What `sops decrypt` prints.
+    /// The output of `sops decrypt`.
     case sops
 }

@@ -1,14 +1,15 @@
 internal import CommandLine
 
-/// Assignments as bash reads them. Nothing is run: a value that depends on a command or on the environment is refused.
+/// Parses assignments as bash does. Nothing is executed: a value that depends on a command or on the environment is
+/// rejected.
 extension EnvironmentScanner {
-    /// Commands that can set variables, or decide which lines count.
-    private static let steeringCommands = [
+    /// Commands that can set variables or control which lines are executed.
+    private static let controlCommands = [
         ".", "!", "{", "}", "[[", "alias", "builtin", "case", "command", "coproc", "declare", "do", "done", "elif", "else", "esac", "eval", "exec",
         "exit", "export", "fi", "for", "function", "getopts", "if", "let", "local", "mapfile", "printf", "read", "readarray", "readonly", "return",
         "select", "shopt", "source", "then", "time", "trap", "typeset", "unset", "until", "while",
     ]
-    private static let runsCommand = "has a command in it, which is not run; write the value itself, in single quotes"
+    private static let commandSubstitutionReason = "has a command in it, which is not run; write the value itself, in single quotes"
 
     mutating func takeShellLine() -> [EnvironmentStatement] {
         let line = self.line
@@ -17,7 +18,7 @@ extension EnvironmentScanner {
         guard hasHalted else { return statements }
         cursor.position = cursor.text.endIndex
         let reason = "is shell code that is not run, or has an open quote; the rest of the file is not read. Leave only assignments in it"
-        return statements + [EnvironmentStatement(value: .failure(Objection(reason)))]
+        return statements + [EnvironmentStatement(value: .failure(InvalidValue(reason)))]
     }
 
     private mutating func takeCommand(in line: TextSlice) -> [EnvironmentStatement] {
@@ -42,17 +43,17 @@ extension EnvironmentScanner {
             if !isExport { command = command ?? word }
         }
         if let command {
-            // Like `set -a`, with which such files begin.
-            if assignments.isEmpty { return command.elementsEqual("set".utf8) ? [] : [.stray(line)] }
-            let objection = Objection("is followed by a command, so that a shell does not keep it; put a value with blanks in quotes")
-            assignments = assignments.map { EnvironmentStatement(name: $0.name, value: .failure(objection), openEnd: line) }
+            // Ignore `set`, since such files often begin with `set -a`.
+            if assignments.isEmpty { return command.elementsEqual("set".utf8) ? [] : [.invalidLine(line)] }
+            let objection = InvalidValue("is followed by a command, so that a shell does not keep it; put a value with blanks in quotes")
+            assignments = assignments.map { EnvironmentStatement(name: $0.name, value: .failure(objection), trailingText: line) }
         }
         for assignment in assignments { define(assignment) }
         return assignments
     }
 
     private static func maySetVariables(_ command: TextSlice) -> Bool {
-        steeringCommands.contains { command.elementsEqual($0.utf8) } || command.characters.contains { $0.isOne(of: "$`\\[") }
+        controlCommands.contains { command.elementsEqual($0.utf8) } || command.characters.contains { $0.isOne(of: "$`\\[") }
     }
 
     /// - Returns: False at the end of the command.
@@ -73,18 +74,18 @@ extension EnvironmentScanner {
         }
         let name = String(decoding: identifier, as: UTF8.self)
         if appends { value.appendVariable(name) }
-        if appends, isExport { value.refuse("is appended to behind 'export'; write the value itself") }
+        if appends, isExport { value.refuse("is appended to after 'export'; write the value itself") }
         let word = takeWord(isExport: isExport)
         let isClosed = word.ends(with: "\"") || word.ends(with: "'")
-        return EnvironmentStatement(name: name, value: value.finish(), openEnd: isClosed ? nil : word)
+        return EnvironmentStatement(name: name, value: value.finish(), trailingText: isClosed ? nil : word)
     }
 
-    /// Appends what the word stands for to the value.
+    /// Consumes a word and appends its expansion to the value.
     ///
-    /// - Returns: The word as it is written.
+    /// - Returns: The word's source text.
     private mutating func takeWord(isExport: Bool) -> TextSlice {
         let start = cursor.position
-        var mayBeHome = true
+        var allowsTildeExpansion = true
         while let character = cursor.peek, !character.isOne(of: " \t\n;&|<>()") {
             cursor.position += 1
             switch character {
@@ -96,15 +97,15 @@ extension EnvironmentScanner {
             case "`": skipBackticks()
             case "\\":
                 if cursor.take("\n") { continue }
-                if cursor.peek == "\r" { value.refuse(Self.carriageReturn) }
+                if cursor.peek == "\r" { value.refuse(Self.carriageReturnReason) }
                 value.append(cursor.next() ?? "\\")
             case "$": if cursor.take("'") { takeEscapedString() } else { takeExpansion(isQuoted: false) }
-            case "~" where mayBeHome: value.refuse("has ~ for a home directory, which is not filled in; write the value itself, in single quotes")
-            case "{" where isExport: value.refuse("has braces, which a shell may expand behind 'export'; put the value in single quotes")
-            case "\r": value.refuse(Self.carriageReturn)
+            case "~" where allowsTildeExpansion: value.refuse("has ~ for a home directory, which is not filled in; write the value itself, in single quotes")
+            case "{" where isExport: value.refuse("has braces, which a shell may expand after 'export'; put the value in single quotes")
+            case "\r": value.refuse(Self.carriageReturnReason)
             default: value.append(character)
             }
-            mayBeHome = character == ":"
+            allowsTildeExpansion = character == ":"
         }
         return cursor.text[start..<cursor.position]
     }
@@ -128,7 +129,7 @@ extension EnvironmentScanner {
         close("\"", from: start)
     }
 
-    /// From behind `$'`, as `printf %q` writes it.
+    /// Parses the rest of a `$'...'` string, as `printf %q` writes it. The cursor is just after `$'`.
     private mutating func takeEscapedString() {
         let start = cursor.position
         while cursor.peek != "'", let character = cursor.next() {
@@ -155,11 +156,11 @@ extension EnvironmentScanner {
             (number, count) = (number * radix + digit, count + 1)
             cursor.position += 1
         }
-        // `\x` without a digit becomes a zero, which no value may have.
+        // `\x` without a digit yields a NUL byte, which no value may contain.
         return count == 0 && radix == 8 ? nil : Unicode.Scalar(UInt8(truncatingIfNeeded: number))
     }
 
-    /// From behind a dollar sign.
+    /// Parses an expansion. The cursor is just after the dollar sign.
     private mutating func takeExpansion(isQuoted: Bool) {
         let next = cursor.peek ?? " "
         if next == "(" {
@@ -172,21 +173,21 @@ extension EnvironmentScanner {
         } else {
             value.append("$")
         }
-        if cursor.rest.begins(with: "\\\n") { value.refuse("has a reference that goes on in the next line; write it in one line") }
+        if cursor.rest.begins(with: "\\\n") { value.refuse("has a reference that continues on the next line; write it on one line") }
     }
 
     private mutating func skipBackticks() {
         let start = cursor.position
-        value.refuse(Self.runsCommand)
+        value.refuse(Self.commandSubstitutionReason)
         while cursor.peek != "`", let character = cursor.next() {
             if character == "\\" { _ = cursor.next() }
         }
         close("`", from: start)
     }
 
-    /// Of `$(…)`. Its end is certain only if it is in the same line.
+    /// Skips a `$(…)` command substitution. Its end is certain only if it is on the same line.
     private mutating func skipParentheses() {
-        value.refuse(Self.runsCommand)
+        value.refuse(Self.commandSubstitutionReason)
         var depth = 0
         var mark: Unicode.Scalar?
         while let character = cursor.next(), character != "\n" {

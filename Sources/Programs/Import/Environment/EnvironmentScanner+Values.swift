@@ -1,13 +1,13 @@
-/// Values in all dialects but the shell's: either quoted as a whole, or the rest of the line.
+/// Parses values in all dialects except the shell's. A value is either quoted as a whole, or is the rest of the line.
 extension EnvironmentScanner {
     static let controlEscapes: [Unicode.Scalar: Unicode.Scalar] = [
         "a": "\u{7}", "b": "\u{8}", "f": "\u{C}", "n": "\n", "r": "\r", "t": "\t", "v": "\u{B}",
     ]
-    static let carriageReturn = "has a carriage return, which this dialect does not take for a line end; save the file with Unix line ends"
+    static let carriageReturnReason = "has a carriage return, which this dialect does not take for a line end; save the file with Unix line ends"
 
-    /// Takes what follows the equals sign.
+    /// Parses the text after the equals sign.
     ///
-    /// - Parameter isShellSyntax: Whether a shell would take the line for an assignment.
+    /// - Parameter isShellSyntax: Whether a shell would treat the line as an assignment.
     mutating func takeValue(isShellSyntax: Bool, isExported: Bool) -> EnvironmentStatement {
         if dialect == .sops { return takeSOPSValue() }
         let start = cursor.position
@@ -16,9 +16,9 @@ extension EnvironmentScanner {
         if let mark = cursor.peek, mark.isOne(of: dialect == nil || dialect == .node ? "\"'`" : "\"'") {
             if let end = closingPosition(of: mark) { return takeQuoted(mark, until: end) }
             if mark != "`" {
-                // The next lines are variables of their own.
+                // Consume only this line, so that the following lines are parsed as separate variables.
                 value.refuse("begins with a quotation mark that nothing closes")
-                return EnvironmentStatement(value: value.finish(), openEnd: takeLine(), hasBrokenQuotes: true)
+                return EnvironmentStatement(value: value.finish(), trailingText: takeLine(), hasBrokenQuotes: true)
             }
         }
         let line = takeLine()
@@ -26,20 +26,20 @@ extension EnvironmentScanner {
         let text = line[..<(comment ?? line.endIndex)].trimmingEnd { $0.isOne(of: dialect == .node ? " \r" : " \t\r") }
         checkUnquoted(text)
         if dialect == nil, comment != nil, Self.hasOpenQuote(text) { refuseAmbiguity("has a blank and # behind an open quotation mark") }
-        if dialect == nil, isShellSyntax, let doubt = Self.shellDoubt(cursor.text[start..<text.endIndex], isExported: isExported) {
-            refuseAmbiguity(doubt)
+        if dialect == nil, isShellSyntax, let ambiguity = Self.shellAmbiguity(cursor.text[start..<text.endIndex], isExported: isExported) {
+            refuseAmbiguity(ambiguity)
         }
         decode(text, mark: nil)
-        return EnvironmentStatement(value: value.finish(), openEnd: text, keepsReference: dialect == nil && hasReference(text))
+        return EnvironmentStatement(value: value.finish(), trailingText: text, keepsReference: dialect == nil && hasReference(text))
     }
 
-    /// Knows no quotes and no comments.
+    /// Parses a sops value, which has no quoting and no comments.
     private mutating func takeSOPSValue() -> EnvironmentStatement {
         let line = takeLine()
-        if line.ends(with: "\r") { value.refuse(Self.carriageReturn) }
+        if line.ends(with: "\r") { value.refuse(Self.carriageReturnReason) }
         var text = TextCursor(line)
         while let character = text.next() { value.append(character == "\\" && text.take("n") ? "\n" : character) }
-        return EnvironmentStatement(value: value.finish(), openEnd: line)
+        return EnvironmentStatement(value: value.finish(), trailingText: line)
     }
 
     private func closingPosition(of mark: Unicode.Scalar) -> Int? {
@@ -59,8 +59,8 @@ extension EnvironmentScanner {
         let isSpaced = !cursor.take(while: \.isSpaceOrTab).isEmpty
         let rest = takeLine().trimmingEnd { $0 == "\r" }
         guard rest.isEmpty || (rest.begins(with: "#") && (isSpaced || dialect != nil)) else {
-            value.refuse("has more text behind the closing quotation mark" + dialectAdvice("; if the file is for a shell, give --dialect shell"))
-            return EnvironmentStatement(value: value.finish(), openEnd: cursor.text[start..<rest.endIndex], hasBrokenQuotes: true)
+            value.refuse("has more text after the closing quotation mark" + dialectAdvice("; if the file is for a shell, give --dialect shell"))
+            return EnvironmentStatement(value: value.finish(), trailingText: cursor.text[start..<rest.endIndex], hasBrokenQuotes: true)
         }
         if dialect == nil, mark == "`" { refuseAmbiguity("is in backticks") }
         if dialect == nil, mark == "\"", text.occurrences(of: "`") > 1 { refuseAmbiguity("has backticks") }
@@ -92,14 +92,14 @@ extension EnvironmentScanner {
     }
 
     private mutating func checkUnquoted(_ text: TextSlice) {
-        if text.occurrences(of: "\r") > 0 { value.refuse(Self.carriageReturn) }
+        if text.occurrences(of: "\r") > 0 { value.refuse(Self.carriageReturnReason) }
         if dialect == nil, ["\u{2018}", "\u{2019}", "\u{201C}", "\u{201D}"].contains(where: { text.begins(with: $0) }) {
             value.refuse("begins with a typographic quotation mark, which no tool reads; write ' or \"")
         }
         if dialect == nil, text.begins(with: "#"), text.dropFirst().characters.first?.isSpaceOrTab != false {
             refuseAmbiguity("has a comment in the place of its value")
         }
-        // Programs, and their releases, disagree on which characters they trim.
+        // Tools, and even their versions, disagree on which characters they trim.
         var scalars = UTF8()
         var bytes = text.makeIterator()
         var (isFirst, followsSpace) = (true, false)
@@ -111,7 +111,7 @@ extension EnvironmentScanner {
         if followsSpace { refuseSpace() }
     }
 
-    /// - Parameter mark: The quotation mark around the text.
+    /// - Parameter mark: The quotation mark around the text; nil if it is unquoted.
     private mutating func decode(_ raw: TextSlice, mark: Unicode.Scalar?) {
         var text = TextCursor(raw)
         while let character = text.next() {
@@ -119,8 +119,8 @@ extension EnvironmentScanner {
             case "\\": decodeEscape(&text, mark: mark)
             case "$": decodeDollar(&text, mark: mark)
             case "\r" where dialect != .compose:
-                // Line ends become those of Unix, as a key in PEM needs them.
-                if !text.take("\n"), dialect == .node { value.refuse(Self.carriageReturn) }
+                // Normalize line endings to LF, as a PEM key requires.
+                if !text.take("\n"), dialect == .node { value.refuse(Self.carriageReturnReason) }
                 value.append("\n")
             default: value.append(character)
             }
@@ -129,7 +129,7 @@ extension EnvironmentScanner {
 
     private mutating func decodeEscape(_ text: inout TextCursor, mark: Unicode.Scalar?) {
         guard let letter = text.peek else { return value.append("\\") }
-        let (known, doubtful): (String, String) =
+        let (known, ambiguous): (String, String) =
             switch (dialect, mark) {
             case (nil, "\""): ("n\"", "abfrtv\\'$`\r\n")
             case (.node, "\""): ("n", "")
@@ -139,7 +139,7 @@ extension EnvironmentScanner {
             case (.compose, "'"): ("'", "")
             default: ("", "")
             }
-        if letter.isOne(of: doubtful) { refuseAmbiguity("has a backslash escape") }
+        if letter.isOne(of: ambiguous) { refuseAmbiguity("has a backslash escape") }
         guard letter.isOne(of: known) else { return value.append("\\") }
         text.position += 1
         value.append(Self.controlEscapes[letter] ?? letter)
@@ -161,9 +161,10 @@ extension EnvironmentScanner {
         }
     }
 
-    /// What a shell reads without an error, but not as the other programs do. A line that a shell cannot read was not written for one.
-    private static func shellDoubt(_ text: TextSlice, isExported: Bool) -> String? {
-        // Nobody means JSON without its quotation marks.
+    /// Describes unquoted text that a shell accepts but interprets differently from other tools. Text that a shell
+    /// cannot parse is fine, since the file was evidently not written for one.
+    private static func shellAmbiguity(_ text: TextSlice, isExported: Bool) -> String? {
+        // A shell would strip the quotes from JSON, which nobody intends.
         let isJSON = (text.begins(with: "{\"") && text.ends(with: "}")) || (text.begins(with: "[") && text.ends(with: "]"))
         if isJSON, text.occurrences(of: "\"") > 1 { return nil }
         if text.occurrences(of: "\\") > 0 { return "has a backslash outside quotes" }
@@ -171,7 +172,7 @@ extension EnvironmentScanner {
         if text.elementsEqual("~".utf8) || text.begins(with: "~/") || text.position(of: ":~/") != nil { return "has ~ for a home directory" }
         if text.begins(with: "("), text.ends(with: ")") { return "is in parentheses" }
         if text.ends(with: ";") { return "ends with a semicolon" }
-        if isExported, text.characters.contains(where: \.isSpaceOrTab) { return "has a blank outside quotes, behind 'export'" }
+        if isExported, text.characters.contains(where: \.isSpaceOrTab) { return "has a blank outside quotes, after 'export'" }
         var words = TextCursor(text)
         while let character = words.next() {
             guard character.isOne(of: " \t;") else { continue }
@@ -186,7 +187,7 @@ extension EnvironmentScanner {
         value.refuse("\(what), which tools read differently; write the value itself in single quotes\(advice)")
     }
 
-    /// No dialect helps where a closing quotation mark may be missing.
+    /// Omits the advice if a closing quotation mark may be missing, since no dialect helps then.
     private func dialectAdvice(_ advice: String) -> String { leavesQuoteOpen ? "" : advice }
 
     private mutating func refuseSpace() {

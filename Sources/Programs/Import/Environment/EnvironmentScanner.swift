@@ -1,39 +1,42 @@
 internal import CommandLine
 internal import Crypto
 
-/// An assignment of a `.env` file, or a line that is none.
+/// One assignment in a `.env` file, or a line that is not an assignment.
 struct EnvironmentStatement {
-    /// Nil for what is no assignment.
+    /// Nil if the line is not an assignment.
     var name: String?
-    var value: Result<SecretBytes, Objection>
-    /// The text that ends the line, unless a closing quotation mark does: the value may go on in the next line.
-    var openEnd: TextSlice?
-    /// Whether its quotation marks do not match, so that the next lines may belong to it.
+    var value: Result<SecretBytes, InvalidValue>
+    /// The text at the end of the line, which the next line may continue; nil if the line ends with a closing quotation
+    /// mark.
+    var trailingText: TextSlice?
+    /// Whether the quotation marks are unbalanced, so that the following lines may belong to this statement.
     var hasBrokenQuotes = false
-    /// Whether the value has `$NAME` of an earlier variable as text, because no dialect says whether to fill it in.
+    /// Whether the value contains `$NAME` of an earlier variable as literal text, because no dialect says whether to
+    /// expand it.
     var keepsReference = false
 
-    static func stray(_ line: TextSlice) -> EnvironmentStatement {
-        EnvironmentStatement(value: .failure(Objection("is not NAME=VALUE, with a name of letters, digits, '_', '-' and '.'")), openEnd: line)
+    static func invalidLine(_ line: TextSlice) -> EnvironmentStatement {
+        EnvironmentStatement(value: .failure(InvalidValue("is not NAME=VALUE, with a name of letters, digits, '_', '-' and '.'")), trailingText: line)
     }
 }
 
-/// Cuts a `.env` file into statements, by the rules of one program. Files `EnvironmentScanner+….swift` hold the values and the shell's syntax.
+/// Splits a `.env` file into statements, by the rules of one tool. Values and shell syntax are parsed in the
+/// `EnvironmentScanner+….swift` files.
 struct EnvironmentScanner {
-    /// Nil for the readings that the manual gives; what programs read differently beyond those is refused.
+    /// Nil selects the default rules from the manual, which reject anything else that tools interpret differently.
     let dialect: EnvironmentDialect?
     var cursor: TextCursor
     var value: ValueBuilder
-    /// Whether the scanner has met shell code that may set any variable, and so has given up.
+    /// Whether the scanner has stopped, because it found shell code that could set any variable.
     var hasHalted = false
-    /// Whether the statements that were taken last have a quotation mark that is not closed in its own line.
+    /// Whether the most recently parsed statements have a quotation mark that is not closed on its own line.
     var leavesQuoteOpen = false
-    /// The names that earlier lines set, also those whose values are refused.
+    /// The names that earlier lines assign, including those whose values were rejected.
     private var assignedNames: Set<String> = []
 
     init(dialect: EnvironmentDialect?, cursor: TextCursor, value: ValueBuilder) { (self.dialect, self.cursor, self.value) = (dialect, cursor, value) }
 
-    /// From here to the end of the line, without blanks at the end.
+    /// The text from the cursor to the end of the line, without trailing whitespace.
     var line: TextSlice { cursor.rest.prefix { !isLineEnd(Unicode.Scalar($0)) }.trimmingEnd { $0.isOne(of: " \t\r") } }
 
     /// Moves past comments and empty lines.
@@ -49,7 +52,7 @@ struct EnvironmentScanner {
         }
     }
 
-    /// Takes one line, or the lines over which a quoted value goes, but not the last line end.
+    /// Consumes one line, or all the lines of a quoted value, excluding the final line ending.
     mutating func takeStatements() -> [EnvironmentStatement] {
         leavesQuoteOpen = false
         if dialect == .shell { return takeShellLine() }
@@ -64,7 +67,7 @@ struct EnvironmentScanner {
         value.variables[name] = try? statement.value.get()
     }
 
-    /// Whether the text has `$NAME` of a variable that an earlier line sets.
+    /// Whether the text contains `$NAME` for a variable that an earlier line assigns.
     func hasReference(_ raw: TextSlice) -> Bool {
         var text = TextCursor(raw)
         while let character = text.next() {
@@ -82,14 +85,14 @@ struct EnvironmentScanner {
         return line
     }
 
-    /// Takes a word that a blank follows, and the blanks.
+    /// Consumes `word` and the blanks after it, if at least one blank follows.
     mutating func takeKeyword(_ word: String) -> Bool {
         guard cursor.take(word + " ") || cursor.take(word + "\t") else { return false }
         cursor.take(while: \.isSpaceOrTab)
         return true
     }
 
-    /// - Parameter quoted: What stands between two quotation marks.
+    /// - Parameter quoted: The text between two quotation marks.
     mutating func noteLineEnds(in quoted: TextSlice) {
         if quoted.characters.contains(where: isLineEnd) { leavesQuoteOpen = true }
     }
@@ -101,7 +104,7 @@ struct EnvironmentScanner {
     private mutating func takeAssignment() -> EnvironmentStatement {
         let line = self.line
         let isExported = dialect != .sops && takeKeyword("export")
-        // The names of sops are keys of any document.
+        // In sops output, a name can be a key of any kind of document.
         let punctuation = dialect == .sops ? "-./@" : "-."
         let name = cursor.take(while: { $0.isInIdentifier || $0.isOne(of: punctuation) })
         let isSpaced = dialect != .sops && !cursor.take(while: \.isSpaceOrTab).isEmpty
@@ -110,9 +113,9 @@ struct EnvironmentScanner {
             statement.name = String(decoding: name, as: UTF8.self)
             return statement
         }
-        // Behind a name that is none, a quoted value may still go over several lines.
+        // Even after an invalid name, a quoted value may span several lines.
         cursor.take(while: { !$0.isOne(of: "=\"'\r\n") })
         if cursor.take("=") { _ = takeValue(isShellSyntax: false, isExported: false) } else { takeLine() }
-        return .stray(line)
+        return .invalidLine(line)
     }
 }

@@ -1,7 +1,7 @@
-/// A part of a text that may be secret, and so is not copied.
+/// A view into text that may be secret, and is therefore never copied.
 typealias TextSlice = Slice<UnsafeRawBufferPointer>
 
-/// A position in a text in UTF-8. Each byte is handed out as a scalar of its own, so that it can be compared with a literal.
+/// A position in UTF-8 text. Each byte is returned as a separate scalar, so that it can be compared with a literal.
 struct TextCursor {
     let text: TextSlice
     var position: Int
@@ -17,7 +17,7 @@ struct TextCursor {
         return character
     }
 
-    /// Moves past `word` if it stands here.
+    /// Consumes `word` if the text at the cursor starts with it.
     mutating func take(_ word: String) -> Bool {
         guard rest.starts(with: word.utf8) else { return false }
         position += word.utf8.count
@@ -37,7 +37,7 @@ extension Unicode.Scalar {
     var isASCIIDigit: Bool { (0x30...0x39).contains(value) }
     var isASCIIUppercase: Bool { (0x41...0x5A).contains(value) }
     var isASCIILowercase: Bool { (0x61...0x7A).contains(value) }
-    /// Whether the name of a shell variable can contain it.
+    /// Whether this character can appear in a shell variable name.
     var isInIdentifier: Bool { isASCIIUppercase || isASCIILowercase || isASCIIDigit || self == "_" }
 
     func isOne(of characters: String) -> Bool { characters.unicodeScalars.contains(self) }
@@ -46,14 +46,14 @@ extension Unicode.Scalar {
 extension Slice where Base == UnsafeRawBufferPointer {
     var characters: some RandomAccessCollection<Unicode.Scalar> { lazy.map { Unicode.Scalar($0) } }
 
-    /// Whether it can be the name of a shell variable.
+    /// Whether the text is a valid shell variable name.
     var isIdentifier: Bool { characters.first?.isASCIIDigit == false && characters.allSatisfy(\.isInIdentifier) }
 
     func begins(with word: String) -> Bool { starts(with: word.utf8) }
     func ends(with word: String) -> Bool { suffix(word.utf8.count).elementsEqual(word.utf8) }
     func occurrences(of character: Unicode.Scalar) -> Int { characters.count { $0 == character } }
 
-    /// Where `word` first begins.
+    /// Returns the index of the first occurrence of `word`.
     func position(of word: String) -> Int? {
         let first = word.utf8.first
         return indices.first { self[$0] == first && self[$0...].begins(with: word) }

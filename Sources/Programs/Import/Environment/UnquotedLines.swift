@@ -1,11 +1,11 @@
-/// Recognizes values of several lines that were pasted without quotes. Programs read only the first line of such a value, and take the others for
-/// variables where they can.
+/// Detects multi-line values that were pasted without quotes. Tools read only the first line of such a value, and treat
+/// the other lines as variables where they can.
 enum UnquotedLines {
-    /// The last line of a value whose first line tells how it ends.
-    enum Ending: Hashable {
+    /// A pattern for the last line of a multi-line value, derived from its first line.
+    enum Terminator: Hashable {
         case contains(String)
         case begins(String)
-        /// Of a here-document.
+        /// The delimiter of a here-document.
         case equals([UInt8])
 
         func matches(_ line: TextSlice) -> Bool {
@@ -17,15 +17,17 @@ enum UnquotedLines {
         }
     }
 
-    /// - Parameter isValue: False if `text` is a whole line that is no assignment.
-    static func ending(after text: TextSlice, isValue: Bool) -> Ending? {
+    /// Returns the terminator of the multi-line value that `text` starts, if it starts one.
+    ///
+    /// - Parameter isValue: False if `text` is a whole line that is not an assignment.
+    static func terminator(after text: TextSlice, isValue: Bool) -> Terminator? {
         if text.position(of: "-----BEGIN ") != nil, text.position(of: "-----END ") == nil { return .contains("-----END ") }
         for mark in ["\"\"\"", "'''"] where text.begins(with: mark) && text.dropFirst(3).position(of: mark) == nil { return .contains(mark) }
         for (open, close) in [("{", "}"), ("[", "]"), ("(", ")")] where text.ends(with: open) { return .begins(close) }
         // A shell's `$(cat <<EOF`, or `NAME<<EOF` of GitHub Actions.
         guard let start = text.position(of: "<<"), isValue ? text.begins(with: "$(") || text.begins(with: "\"$(") : text[..<start].isIdentifier
         else { return nil }
-        // Not a here-string, a shift in arithmetic, or a command that ends in its line.
+        // Exclude here-strings, arithmetic shifts, and commands that end on this line.
         let rest = text[start...]
         let isClosed = rest.occurrences(of: ")") > rest.occurrences(of: "(")
         if rest.begins(with: "<<<") || text.prefix(4).position(of: "$((") != nil || isClosed { return nil }
@@ -34,7 +36,7 @@ enum UnquotedLines {
         return .equals(Array(delimiter.take(while: { !$0.isOne(of: "'\" ") })))
     }
 
-    /// The names that these lines may set, if they are no part of a value.
+    /// Returns the names that these lines would assign if they were not part of a value.
     static func assignedNames(in lines: TextSlice, dialect: EnvironmentDialect?) -> [String] {
         var names: [String] = []
         var text = TextCursor(lines)
@@ -49,7 +51,7 @@ enum UnquotedLines {
         return names
     }
 
-    /// Whether a line that looks like `NAME=` or `NAME==` is rather the padded end of Base64.
+    /// Whether a line that looks like `NAME=` or `NAME==` is more likely the padded end of Base64 data.
     ///
     /// - Parameter previous: The unquoted end of the line directly above.
     static func isEndOfBase64(_ line: TextSlice, after previous: TextSlice?) -> Bool {
@@ -60,39 +62,40 @@ enum UnquotedLines {
         let above = previous.map(base64Count(atEndOf:)) ?? 0
         // Tools wrap at a multiple of four, and editors at any column.
         let isComplete = line.count % 4 == 0 || (above >= 40 && (above + line.count) % 4 == 0)
-        // The bits that the last digit has to spare are zero.
+        // In valid Base64, the unused bits of the last digit are zero.
         let isWellFormed = isComplete && last.isOne(of: padding == 1 ? "AEIMQUYcgkosw048" : "AQgw")
-        // Like NO_KEY=, unless it is too short to tell.
+        // Text like NO_KEY= is a variable, unless it is too short to tell.
         if !isMixedCase, digits.occurrences(of: "_") > 0 { return above >= 12 && isWellFormed && (padding > 1 || line.count == 4) }
         let isLong = digits.count >= 10 && isMixedCase
         if padding > 1 { return above >= 12 || isLong || (isWellFormed && (above >= 4 || digits.count >= 10)) }
         return above >= 12 ? isWellFormed || isLong : isWellFormed && isLong
     }
 
-    /// Whether a line that is no assignment is plainly no part of a value, either.
+    /// Whether a line that is not an assignment is clearly not part of a value either.
     static func standsAlone(_ line: TextSlice) -> Bool {
         let isBareName = line.isIdentifier && line.occurrences(of: "_") > 0 && !line.characters.contains(where: \.isASCIILowercase)
         let isSection = line.begins(with: "[") && line.ends(with: "]") && line.dropFirst().dropLast().isIdentifier
         return isBareName || isSection || ["export ", "declare -", "set -", "set +", "unset ", "; ", "// "].contains { line.begins(with: $0) }
     }
 
-    /// Whether the text ends with a quotation mark that it has not opened.
+    /// Whether the text ends with an unmatched quotation mark.
     static func closesQuote(_ text: TextSlice) -> Bool {
         text.characters.last.map { $0.isOne(of: "\"'`") && text.occurrences(of: $0) % 2 == 1 } ?? false
     }
 
-    /// Whether the line above ends with a backslash that makes a shell join this line to it.
+    /// Whether the line above ends with a backslash, which makes a shell join the next line to it.
     static func isJoined(to above: TextSlice) -> Bool {
         let endsLine = above.base[above.endIndex...].characters.first?.isOne(of: "\r\n") == true
         return endsLine && (above.count - above.trimmingEnd { $0 == "\\" }.count) % 2 == 1
     }
 
-    /// Zero for a key in hexadecimal digits.
+    /// Counts the Base64 characters at the end of `text`. Returns zero if all are hexadecimal digits, since that is a
+    /// hex key.
     private static func base64Count(atEndOf text: TextSlice) -> Int {
         let digits = text[text.trimmingEnd(while: isBase64).endIndex...]
         return digits.characters.allSatisfy(\.properties.isASCIIHexDigit) ? 0 : digits.count
     }
 
-    /// In the standard alphabet, or in the one for URLs.
+    /// Accepts both the standard and the URL-safe alphabet.
     private static func isBase64(_ character: Unicode.Scalar) -> Bool { character.isInIdentifier || character.isOne(of: "+/-") }
 }

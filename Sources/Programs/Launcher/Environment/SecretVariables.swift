@@ -5,25 +5,28 @@ internal import Crypto
 /// The variables that come from secrets, and the rules for adding one.
 struct SecretVariables: Sendable {
     private(set) var values: [String: SecretBytes] = [:]
-    /// One sentence for each variable that was left out.
+    /// One warning for each variable that was left out.
     private(set) var warnings: [String] = []
     /// The names of the variables that the program inherits.
     private let inherited: Set<String>
+    /// The variables that the user named explicitly.
     private var named: Set<String> = []
-    /// Where each variable that was taken in bulk comes from.
+    /// The source of each variable that was added through `--secret` or `--prefix`.
     private var origins: [String: String] = [:]
 
     init(inherited: Set<String>) { self.inherited = inherited }
 
-    /// Sets a variable that the user has named. Call it before ``offer(_:as:from:)``, which gives way.
+    /// Sets a variable that the user named explicitly. Call it before ``offer(_:as:from:)``, which skips such
+    /// variables.
     ///
-    /// - Parameter origin: Says where the value comes from, for a refusal.
+    /// - Parameter origin: Describes the source of the value, for error messages.
     mutating func set(_ variable: String, to value: SecretBytes, from origin: String) throws(ClientFailure) {
         values[variable] = try Self.checked(value, for: variable, from: origin)
         named.insert(variable)
     }
 
-    /// Sets a variable whose name the secret's writer has chosen, unless it is set or protected.
+    /// Sets a variable whose name was chosen by the secret's writer, unless the variable is already set or is
+    /// protected.
     mutating func offer(_ value: SecretBytes, as name: String, from origin: String) throws(ClientFailure) {
         guard let variable = VariableName.derived(from: name) else { throw ClientFailure("\(origin) gives no name for a variable; rename it") }
         guard !named.contains(variable) else { return }
@@ -39,21 +42,21 @@ struct SecretVariables: Sendable {
         }
     }
 
-    /// The variables that a program would see differently, sorted.
+    /// Returns the sorted names of the variables whose values differ in `other`.
     func names(differingIn other: SecretVariables) -> [String] {
         Set(values.keys).union(other.values.keys).sorted().filter { name in
             guard let old = values[name], let new = other.values[name] else { return true }
-            return old !== new && SecretValue(isText: true, bytes: old) != SecretValue(isText: true, bytes: new)
+            return old !== new && FetchedSecretValue(isText: true, bytes: old) != FetchedSecretValue(isText: true, bytes: new)
         }
     }
 
     private static func checked(_ value: SecretBytes, for variable: String, from origin: String) throws(ClientFailure) -> SecretBytes {
-        let flaw: String? = value.withUnsafeBytes { bytes in
+        let problem: String? = value.withUnsafeBytes { bytes in
             if bytes.contains(0) { return "contains a NUL byte" }
-            let isBroken = transcode(bytes.makeIterator(), from: UTF8.self, to: UTF8.self, stoppingOnError: true, into: { _ in })
-            return isBroken ? "is not valid UTF-8" : nil
+            let isInvalidUTF8 = transcode(bytes.makeIterator(), from: UTF8.self, to: UTF8.self, stoppingOnError: true, into: { _ in })
+            return isInvalidUTF8 ? "is not valid UTF-8" : nil
         }
-        guard let flaw else { return value }
-        throw ClientFailure("cannot set \(variable): \(origin) \(flaw); store it as Base64, or put it into a file with 'conclave agent'")
+        guard let problem else { return value }
+        throw ClientFailure("cannot set \(variable): \(origin) \(problem); store it as Base64, or put it into a file with 'conclave agent'")
     }
 }

@@ -3,15 +3,16 @@ internal import CommandLine
 
 /// Fetches all variables of a selection, or none.
 struct VariableFetcher: Sendable {
-    let selection: Selection
-    let program: Program
+    let selection: SecretSelection
+    let program: UserProgram
     var client: FailoverClient
 
-    /// Leaves no connection open: the next fetch may be days away.
+    /// Fetches the variables and closes the connection, since the next fetch may be days away.
     ///
-    /// - Throws: ``ClientFailure`` if a secret is missing or refused, or the program could not start with the variables.
+    /// - Throws: ``ClientFailure`` if a secret is missing or access is denied, or if the program could not start with
+    ///   these variables.
     mutating func fetch(isFirst: Bool) async throws(ClientFailure) -> SecretVariables {
-        // With new credentials: the key in a file may have been replaced.
+        // Use fresh credentials, since a key in a file may have been replaced.
         client = FailoverClient(nodes: client.nodes, settings: client.settings, credentials: nil, logger: nil)
         do throws(ClientFailure) {
             let variables = try await variables(isFirst: isFirst)
@@ -24,17 +25,18 @@ struct VariableFetcher: Sendable {
     }
 
     private mutating func variables(isFirst: Bool) async throws(ClientFailure) -> SecretVariables {
-        var filed: [(name: String, reference: Reference)] = []
-        for folder in selection.folders { filed += try await names(in: folder).map { (String($0.dropFirst(folder.count)), Reference(id: $0)) } }
-        var readings = Readings()
+        var prefixed: [(name: String, reference: ValueReference)] = []
+        for folder in selection.folders { prefixed += try await names(in: folder).map { (String($0.dropFirst(folder.count)), ValueReference(id: $0)) } }
+        var readings = FetchedVersions()
         for path in selection.paths {
-            // The name of a parameter of one level comes without the slash.
-            filed += try await parameters(below: path, into: &readings).map { (String($0.source.id.trimmingPrefix(path)), $0) }
+            // The name of a top-level parameter is returned without a leading slash.
+            prefixed += try await parameters(below: path, into: &readings).map { (String($0.source.id.trimmingPrefix(path)), $0) }
         }
-        // One by one, to stop at the first failure: if a file holds values in place of references, the others must not be sent.
-        for reference in selection.references + filed.map(\.reference) {
+        // Read one at a time and stop at the first failure: if a file contains values instead of references, the others
+        // must not be sent.
+        for reference in selection.references + prefixed.map(\.reference) {
             readings = try await client.read([reference], adding: readings)
-            do throws(ClientFailure) { _ = try readings.reading(of: reference) } catch { throw isFirst ? await explain(error, reference) : error }
+            do throws(ClientFailure) { _ = try readings.version(of: reference) } catch { throw isFirst ? await explain(error, reference) : error }
         }
 
         var variables = SecretVariables(inherited: program.inheritedNames)
@@ -42,14 +44,14 @@ struct VariableFetcher: Sendable {
             let reference = assignment.reference
             do throws(ClientFailure) {
                 try variables.set(assignment.variable, to: try readings.value(of: reference), from: Self.origin(reference, reference.member))
-            } catch { throw assignment.line.map(error.about) ?? error }
+            } catch { throw assignment.line.map(error.withContext) ?? error }
         }
         for reference in selection.objects {
-            for (name, value) in try readings.reading(of: reference).members() {
+            for (name, value) in try readings.version(of: reference).members() {
                 try variables.offer(value, as: name, from: Self.origin(reference, name))
             }
         }
-        for (name, reference) in filed { try variables.offer(try readings.value(of: reference), as: name, from: Self.origin(reference)) }
+        for (name, reference) in prefixed { try variables.offer(try readings.value(of: reference), as: name, from: Self.origin(reference)) }
         try program.checkSize(of: variables)
         return variables
     }
@@ -64,32 +66,32 @@ struct VariableFetcher: Sendable {
         return names
     }
 
-    private mutating func parameters(below path: String, into readings: inout Readings) async throws(ClientFailure) -> [Reference] {
-        let references: [Reference]
+    private mutating func parameters(below path: String, into readings: inout FetchedVersions) async throws(ClientFailure) -> [ValueReference] {
+        let references: [ValueReference]
         do throws(ClientFailure) { references = try await client.readParameters(below: path, into: &readings) } catch {
-            throw error.about("cannot read the parameters below '\(path)'")
+            throw error.withContext("cannot read the parameters below '\(path)'")
         }
         guard !references.isEmpty else { throw ClientFailure("found no parameter below '\(path)'; check the path") }
         return references
     }
 
-    /// The refusal of a reference that has never worked, and so may be mistyped or no reference at all.
-    private mutating func explain(_ failure: ClientFailure, _ reference: Reference) async -> ClientFailure {
-        // A mistyped name outside what a policy allows is denied, not missing.
+    /// Explains the failure of a reference that has never worked, and so may be mistyped or not a reference at all.
+    private mutating func explain(_ failure: ClientFailure, _ reference: ValueReference) async -> ClientFailure {
+        // A mistyped name outside the scope of a policy is reported as denied, not as missing.
         let isUnknown = ["ResourceNotFoundException", "AccessDeniedException"].contains(failure.code)
         let suggestion = isUnknown && reference.source.kind == .secret ? await client.suggestion(for: reference.source.id) : nil
         var text = failure.description
         if let assignment = selection.named.first(where: { $0.reference == reference }), let line = assignment.line {
-            // Nobody takes a text that begins with `ssm:` for a value.
-            if reference.source.kind == .parameter { return failure.about(line) }
-            // The cluster's own words may quote the text.
+            // Text that begins with `ssm:` is clearly a reference and not a value, so it is safe to quote.
+            if reference.source.kind == .parameter { return failure.withContext(line) }
+            // Omit the cluster's message, which may quote the text.
             text = "cannot read the secret for \(assignment.variable) in \(line): the cluster refuses: \(failure.code ?? "no reason given")"
             if isUnknown || failure.code == "ValidationException" { text += "; each value in the file must name a secret that you may read" }
         }
         return ClientFailure(text + (suggestion.map { (text.hasSuffix(".") ? " " : ". ") + $0 } ?? ""))
     }
 
-    private static func origin(_ reference: Reference, _ member: String? = nil) -> String {
+    private static func origin(_ reference: ValueReference, _ member: String? = nil) -> String {
         member.map { "the member '\($0.asOneLine)' of '\(reference.source.id)'" } ?? reference.source.subject
     }
 }

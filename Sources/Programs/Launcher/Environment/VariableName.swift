@@ -1,6 +1,6 @@
-/// The names of a program's variables.
+/// Rules for the names of a program's environment variables.
 enum VariableName {
-    /// Variables that make a loader, a shell or a runtime load other code, or that redirect traffic and trust. `*` stands for any ending.
+    /// Variables that make a loader, a shell or a runtime load other code, or that redirect traffic and trust. `*` matches any suffix.
     ///
     /// docs/use/run.md has the same list.
     static let protected = """
@@ -20,20 +20,21 @@ enum VariableName {
 
     static func isProtected(_ name: String) -> Bool { protected.contains { $0.hasSuffix("*") ? name.hasPrefix($0.dropLast()) : name == $0 } }
 
-    /// Whether a shell can read a variable of this name.
+    /// Whether this is a valid shell variable name.
     static func isValid(_ name: String) -> Bool {
         guard let first = name.unicodeScalars.first else { return false }
-        return !isDigit(first) && name.unicodeScalars.allSatisfy(isOfName)
+        return !isDigit(first) && name.unicodeScalars.allSatisfy(isNameCharacter)
     }
 
-    /// The variable for a member, or for a secret in a folder: `db-url` is `DB_URL`, `2fa` is `_2FA`. Nil for the empty name.
+    /// Derives the variable name for a member, or for a secret in a folder: `db-url` becomes `DB_URL`, `2fa` becomes
+    /// `_2FA`. Nil for an empty name.
     static func derived(from name: String) -> String? {
         guard let first = name.unicodeScalars.first else { return nil }
-        return (isDigit(first) ? "_" : "") + name.unicodeScalars.map { isOfName($0) ? $0.properties.uppercaseMapping : "_" }.joined()
+        return (isDigit(first) ? "_" : "") + name.unicodeScalars.map { isNameCharacter($0) ? $0.properties.uppercaseMapping : "_" }.joined()
     }
 
     private static func isDigit(_ scalar: Unicode.Scalar) -> Bool { ("0"..."9").contains(scalar) }
-    private static func isOfName(_ scalar: Unicode.Scalar) -> Bool {
+    private static func isNameCharacter(_ scalar: Unicode.Scalar) -> Bool {
         scalar == "_" || isDigit(scalar) || scalar.isASCII && scalar.properties.isAlphabetic
     }
 }

@@ -3,38 +3,38 @@ internal import CommandLine
 internal import Glibc
 internal import Processes
 
-/// The signals that this process gets, with their senders. One per process.
+/// Receives this process's signals, along with their senders. There is one instance per process.
 struct CaughtSignals: Sendable {
-    private let pipe: OpenFile
+    private let pipe: OwnedDescriptor
 
-    init() throws(CommandFailure) { pipe = try OpenFile(linux_catch_signals(), "make a pipe") }
+    init() throws(CommandFailure) { pipe = try OwnedDescriptor(linux_catch_signals(), "make a pipe") }
 
-    /// Ends a wait, from any thread.
+    /// Interrupts ``wait(until:)``. Callable from any thread.
     static func wake() { kill(getpid(), SIGCHLD) }
 
     /// Waits for a signal or for the deadline.
     func wait(until deadline: ContinuousClock.Instant?) {
-        // Other threads may block signals, and this one has inherited its mask from one of them.
+        // Unblock all signals: other threads may block them, and this thread inherited its mask from one of those.
         var none = sigset_t()
         sigemptyset(&none)
         pthread_sigmask(SIG_SETMASK, &none, nil)
-        var request = pollfd(fd: pipe.number, events: Int16(POLLIN), revents: 0)
+        var request = pollfd(fd: pipe.rawValue, events: Int16(POLLIN), revents: 0)
         poll(&request, 1, deadline.map { CInt(clamping: Int(max(.zero, $0 - .now) / .milliseconds(1)) + 1) } ?? -1)
     }
 
-    /// Does not wait.
+    /// Returns the next signal, if any, without blocking.
     func next() -> linux_signal? {
         var signal = linux_signal()
-        return read(pipe.number, &signal, MemoryLayout<linux_signal>.stride) > 0 ? signal : nil
+        return read(pipe.rawValue, &signal, MemoryLayout<linux_signal>.stride) > 0 ? signal : nil
     }
 }
 
 extension linux_signal {
-    /// Whether the program has not seen the signal, and should.
-    func isOwed(to program: pid_t) -> Bool {
+    /// Whether the signal must be forwarded, because the program should get it and has not received it directly.
+    func shouldForward(to program: pid_t) -> Bool {
         guard number != SIGCHLD, sender != getpid(), sender != program else { return false }
         guard is_from_kernel, getpgid(program) == getpgrp() else { return true }
-        // A terminal signals its whole foreground group. Only its hangup goes to the session's leader alone.
+        // A terminal signals its whole foreground process group. Only a hangup goes to the session leader alone.
         if number == SIGHUP || number == SIGCONT { return getsid(0) == getpid() }
         return ![SIGINT, SIGQUIT, SIGTSTP, SIGWINCH].contains(number)
     }

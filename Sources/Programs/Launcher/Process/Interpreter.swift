@@ -1,7 +1,7 @@
 internal import CommandLine
 internal import Glibc
 
-/// execve(2) reports a missing interpreter as if the program were missing.
+/// Diagnoses a script's `#!` line, since execve(2) reports a missing interpreter as if the program itself were missing.
 enum Interpreter {
     /// How much of a `#!` line Linux reads.
     private static let lineByteCountMax = 256

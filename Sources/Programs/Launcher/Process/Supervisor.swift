@@ -4,36 +4,37 @@ internal import Logging
 internal import Synchronization
 internal import Threads
 
-/// Stays as the program's parent: forwards signals, reaps orphans, restarts the program with new variables, and ends as the program ends.
+/// Runs as the program's parent: forwards signals, reaps orphans, restarts the program with new variables, and exits
+/// the way the program does.
 ///
 /// The program is in this process's group, so the terminal and the shell's job control treat both as one job.
 final class Supervisor: Sendable {
     struct Settings: Sendable {
-        /// Asks the program to stop for a restart.
+        /// The signal that asks the program to stop for a restart.
         var signal: CInt
-        /// How long the program has until SIGKILL.
+        /// How long the program has before it gets SIGKILL.
         var grace: Duration
     }
 
     private let wanted = Mutex<SecretVariables?>(nil)
 
-    /// Takes the signals over. The program starts at the first ``use(_:)``.
-    init(_ program: Program, settings: Settings, logger: Logger) throws(CommandFailure) {
+    /// Takes over signal handling. The program starts at the first call of ``use(_:)``.
+    init(_ program: UserProgram, settings: Settings, logger: Logger) throws(CommandFailure) {
         let signals = try CaughtSignals()
         linux_adopt_orphans()
-        // One thread to the end, for the program dies with the thread that started it.
+        // Use one thread for the whole lifetime, since the program is killed when the thread that started it exits.
         _ = WorkerThread("supervisor") { [self] in
-            var supervision = Supervision(program, settings: settings, logger: logger)
+            var supervision = SupervisorState(program, settings: settings, logger: logger)
             while true {
-                signals.wait(until: supervision.nextLook)
+                signals.wait(until: supervision.nextDeadline)
                 while let signal = signals.next() { supervision.receive(signal) }
-                while let (process, change) = Children.nextChange() { supervision.notice(change, of: process) }
+                while let (process, change) = Children.nextChange() { supervision.handleChange(change, of: process) }
                 supervision.advance(to: wanted.withLock { $0 })
             }
         }
     }
 
-    /// Starts the program, or restarts it if it has other variables.
+    /// Starts the program, or restarts it if the variables have changed.
     func use(_ variables: SecretVariables) {
         wanted.withLock { $0 = variables }
         CaughtSignals.wake()

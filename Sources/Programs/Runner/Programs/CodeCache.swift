@@ -1,15 +1,15 @@
 internal import Files
 internal import Processes
 
-/// Unpacked code on the disk, by its digest. What was not used for longest goes first, and nothing goes while it runs.
+/// An on-disk LRU cache of unpacked function code, keyed by digest. Entries in use are never evicted.
 actor CodeCache {
     private struct Entry {
         let folder: String
-        /// Gives the size.
+        /// The unpacking task, which returns the size in bytes.
         let unpacking: Task<Int, any Error>
-        /// Nil unless it is unpacked.
+        /// Nil until unpacking has succeeded.
         var byteCount: Int?
-        var users = 0
+        var useCount = 0
         var lastUse = ContinuousClock.now
     }
 
@@ -19,7 +19,7 @@ actor CodeCache {
     private var entries: [String: Entry] = [:]
     private var folderCount = 0
 
-    /// Begins empty: what an earlier run has left may be half written.
+    /// Empties the cache directory, since a previous run may have left partly written code.
     init(in workDirectory: String, byteCountMax: Int, unpacker: CodeUnpacker) async throws {
         directory = (SandboxView.resolved(workDirectory) ?? workDirectory) + "/unpacked-functions"
         self.byteCountMax = byteCountMax
@@ -28,11 +28,11 @@ actor CodeCache {
         try DurableFile.makeDirectory(directory)
     }
 
-    /// Lends the folder with a function's code. Invocations that come together wait for one unpacking.
+    /// Calls `body` with the directory of the function's code. Concurrent invocations share one unpacking task.
     func withCode(of invocation: ClaimedInvocation, _ body: @Sendable (String) async throws -> FunctionOutcome) async throws -> FunctionOutcome {
         let digest = invocation.codeDigest
         var entry = entries[digest] ?? newEntry(invocation)
-        entry.users += 1
+        entry.useCount += 1
         entries[digest] = entry
         let result: Result<FunctionOutcome, any Error>
         do {
@@ -40,9 +40,9 @@ actor CodeCache {
             entries[digest]?.byteCount = byteCount
             result = .success(try await body(entry.folder))
         } catch { result = .failure(error) }
-        entries[digest]?.users -= 1
+        entries[digest]?.useCount -= 1
         entries[digest]?.lastUse = .now
-        await trim()
+        await evict()
         return try result.get()
     }
 
@@ -52,7 +52,7 @@ actor CodeCache {
         return Entry(folder: folder, unpacking: Task.detached { [unpacker] in try await unpacker.unpack(codeOf: invocation, into: folder) })
     }
 
-    /// Cancelling ends the waiting, and leaves the task to the others who wait.
+    /// Awaits a shared task. Cancellation ends this wait but leaves the task running for other waiters.
     private static func value(of task: Task<Int, any Error>) async throws -> Int {
         let (results, continuation) = AsyncStream.makeStream(of: Result<Int, any Error>.self)
         Task { continuation.yield(await task.result) }
@@ -60,22 +60,22 @@ actor CodeCache {
         throw CancellationError()
     }
 
-    private func trim() async {
-        while let digest = nextToGo, let entry = entries.removeValue(forKey: digest) {
+    private func evict() async {
+        while let digest = nextToEvict, let entry = entries.removeValue(forKey: digest) {
             entry.unpacking.cancel()
             _ = await entry.unpacking.result
             await Self.remove(entry.folder)
         }
     }
 
-    private var nextToGo: String? {
-        let unused = entries.filter { $0.value.users == 0 }
+    private var nextToEvict: String? {
+        let unused = entries.filter { $0.value.useCount == 0 }
         if let failed = unused.first(where: { $0.value.byteCount == nil }) { return failed.key }
         guard entries.values.reduce(0, { $0 + ($1.byteCount ?? 0) }) > byteCountMax else { return nil }
         return unused.min { $0.value.lastUse < $1.value.lastUse }?.key
     }
 
-    /// With rm, which follows no link and minds no depth; also for a task that is cancelled.
+    /// Uses rm, which never follows links and has no depth limit. Runs even if the calling task is cancelled.
     private static func remove(_ folder: String) async {
         _ = await Task { try await WatchedProcess(command: ["/bin/rm", "-rf", "--", folder]).run(ProcessTimer(.seconds(60))) }.result
     }

@@ -9,14 +9,16 @@ internal import Processes
 
 /// Fetches a function's zip and unpacks it.
 ///
-/// Nothing that a zip says of itself is believed: unzip runs in a sandbox, and into a /tmp that is as large as code may be. Only what has
-/// fitted there reaches the disk. Links stay links, and mean something only in the sandbox that runs the code.
+/// The zip's metadata is untrusted: unzip runs in a sandbox and extracts into a /tmp capped at the maximum code size.
+/// Only code that fits there is copied to disk. Symbolic links are preserved, and are resolved only inside the sandbox
+/// that runs the code.
 struct CodeUnpacker: Sendable {
     private static let zipBytesMax = 50 << 20
     private static let unpackedBytesMax = 250 << 20
     private static let filesMax = 50_000
-    /// What unzip says, and what that means. The script ends with ``firstFaultStatus`` and more for them.
-    private static let faults = [
+    /// Messages of unzip, with an explanation for the user. The script exits with ``firstUnzipErrorStatus`` plus the
+    /// index of the match.
+    private static let unzipErrors = [
         ("backslashes as path separators", "has backslashes in its paths, as some tools of Windows write them; zip it again with slashes"),
         ("stripped absolute path", "has paths that begin with a slash; zip it again from inside its folder"),
         ("path component(s)", "has paths that lead out of it with '../'; zip it again from inside its folder"),
@@ -25,15 +27,15 @@ struct CodeUnpacker: Sendable {
         ("unsupported compression", "is compressed by a method that unzip lacks; zip it again with deflate"),
         ("extra bytes at beginning", "has other data before the zip; zip it again"),
     ]
-    private static let firstFaultStatus = 20
-    /// With -q, unzip would drop a `../` without failing.
+    private static let firstUnzipErrorStatus = 20
+    /// The script avoids `unzip -q`, which would strip a `../` without failing.
     private static let script = """
         command -v unzip >/dev/null || exit 10
         mkdir code && cd code || exit
         if ! said=$(unzip -o /code.zip 2>&1); then
             [ "$(stat -f -c %a .)" = 0 ] && exit 12
             case "$said" in
-            \(faults.enumerated().map { "*'\($1.0)'*) exit \(firstFaultStatus + $0) ;;" }.joined(separator: " "))
+            \(unzipErrors.enumerated().map { "*'\($1.0)'*) exit \(firstUnzipErrorStatus + $0) ;;" }.joined(separator: " "))
             esac
             exit 11
         fi
@@ -45,23 +47,23 @@ struct CodeUnpacker: Sendable {
     let cluster: RunnerClient
     let sandbox: Sandbox
 
-    /// - Parameter folder: Is made.
-    /// - Returns: How many bytes it takes on the disk.
+    /// - Parameter folder: The destination, which this method creates.
+    /// - Returns: The disk usage of the unpacked code, in bytes.
     func unpack(codeOf invocation: ClaimedInvocation, into folder: String) async throws -> Int {
         try await sandbox.check()
         guard mkdir(folder, 0o700) == 0, getuid() != 0 || chown(folder, Sandbox.user, Sandbox.user) == 0 else {
             throw FileFailure(operation: .create, path: folder, errno: errno)
         }
         var job = Sandbox.Job(command: ["sh", "-c", Self.script], temporaryBytes: Self.unpackedBytesMax)
-        job.view.put(try await fetch(invocation), at: "/code.zip")
-        job.view.show(folder, at: "/out", isWritable: true)
+        job.view.addFile(try await fetch(invocation), at: "/code.zip")
+        job.view.mount(folder, at: "/out", isWritable: true)
         let run = try await sandbox.run(job, ProcessTimer(.seconds(60)))
-        switch (run.ending, run.lines.last.flatMap { UInt32($0) }) {
+        switch (run.exitStatus, run.lines.last.flatMap { UInt32($0) }) {
         case (.exited(0), let size?): return Int(size) << 10
         case (.exited(10), _): throw FunctionFailure.unavailable("The runner cannot unpack code: install unzip on its machine.")
         case (.exited(11), _): throw Self.invalid("is damaged or no zip, or has a path that leads through a link or a file")
-        case (.exited(let status), _) where Self.faults.indices.contains(Int(status) - Self.firstFaultStatus):
-            throw Self.invalid(Self.faults[Int(status) - Self.firstFaultStatus].1)
+        case (.exited(let status), _) where Self.unzipErrors.indices.contains(Int(status) - Self.firstUnzipErrorStatus):
+            throw Self.invalid(Self.unzipErrors[Int(status) - Self.firstUnzipErrorStatus].1)
         case (.exited(12), _): throw Self.invalid("unpacks to more than \(Self.unpackedBytesMax >> 20) MiB or \(Self.filesMax) files")
         case (.exited, _): throw FunctionFailure.unavailable("The runner cannot store the function's code: \(run.lines.last ?? "no reason is given")")
         default: throw Self.invalid("takes too much time or memory to unpack")
@@ -70,7 +72,7 @@ struct CodeUnpacker: Sendable {
 
     private static func invalid(_ reason: String) -> FunctionFailure { FunctionFailure("Function.InvalidCode", "The function's code \(reason).") }
 
-    private func fetch(_ invocation: ClaimedInvocation) async throws -> OpenFile {
+    private func fetch(_ invocation: ClaimedInvocation) async throws -> OwnedDescriptor {
         var parts: [SecretBytes] = []
         var hasher = SHA256Hasher()
         var (partCount, byteCount) = (1, 0)
@@ -88,8 +90,8 @@ struct CodeUnpacker: Sendable {
             hasher.update(part.bytes)
             parts.append(part)
         }
-        // Functions with one digest share a folder.
-        guard Data(hasher.finalize().bytes).base64EncodedString() == invocation.codeDigest else { throw Self.invalid("does not have its digest") }
+        // Verify the digest, since all functions with the same digest share a cache directory.
+        guard Data(hasher.finalize().bytes).base64EncodedString() == invocation.codeDigest else { throw Self.invalid("does not match its digest") }
         return try .inMemory(parts)
     }
 }

@@ -2,13 +2,15 @@ internal import AWSClient
 internal import Crypto
 internal import Processes
 
-/// Runs a function's own code under the Lambda Runtime API. Each invocation has a sandbox of its own, because it has credentials of its own.
+/// Runs uploaded function code under the Lambda Runtime API. Each invocation gets its own sandbox, because it has its
+/// own credentials.
 struct ProgramFunction: Sendable {
-    /// From the start until the program asks for its event.
-    private static let startSeconds = 20
-    private static let root = "/var/task"
-    private static let authoritiesPlace = "/var/runtime/cluster-ca.pem"
-    /// As on Lambda, they come before those of the zip, which would else replace them in every program, also in Python.
+    /// How long a program may take from launch until it requests its event.
+    private static let startupTimeoutSeconds = 20
+    private static let taskRoot = "/var/task"
+    private static let caBundlePath = "/var/runtime/cluster-ca.pem"
+    /// As on Lambda, these precede the zip's libraries, which would otherwise shadow them in every program, including
+    /// Python.
     private static let systemLibraries: [String] = {
         #if arch(arm64)
             let multiarch = "/usr/lib/aarch64-linux-gnu"
@@ -26,23 +28,23 @@ struct ProgramFunction: Sendable {
     func run(_ invocation: ClaimedInvocation) async throws -> FunctionOutcome {
         try await cache.withCode(of: invocation) { folder in
             var job = try job(invocation, folder)
-            let timer = ProcessTimer(.seconds(Self.startSeconds))
+            let timer = ProcessTimer(.seconds(Self.startupTimeoutSeconds))
             let api = RuntimeAPI(invocation, timer: timer)
             let listener = try await RuntimeListener.start(api)
             defer { listener.close() }
             job.loopbackName = api.host
             job.environment["AWS_LAMBDA_RUNTIME_API"] = "\(api.host):\(listener.port)"
             let run = try await sandbox.run(job, timer)
-            return Self.outcome(api.state, run.ending, invocation).with(output: run.output)
+            return Self.outcome(api.state, run.exitStatus, invocation).with(output: run.output)
         }
     }
 
-    private static func outcome(_ state: RuntimeAPI.State, _ ending: WatchedProcess.Ending, _ invocation: ClaimedInvocation) -> FunctionOutcome {
+    private static func outcome(_ state: RuntimeAPI.State, _ ending: WatchedProcess.ExitStatus, _ invocation: ClaimedInvocation) -> FunctionOutcome {
         switch (state, ending) {
         case (.answered(let outcome), _): outcome
-        case (.starting, .timeIsUp):
-            FunctionOutcome(FunctionFailure("Sandbox.Timedout", "The program did not ask for its event within \(startSeconds) seconds."))
-        // What env(1) ends with when it cannot run or find a program.
+        case (.starting, .timedOut):
+            FunctionOutcome(FunctionFailure("Sandbox.Timedout", "The program did not ask for its event within \(startupTimeoutSeconds) seconds."))
+        // The exit statuses of env(1) for a program that cannot be run or found.
         case (.starting, .exited(126)), (.starting, .exited(127)):
             FunctionOutcome(
                 FunctionFailure(
@@ -55,22 +57,22 @@ struct ProgramFunction: Sendable {
     }
 
     private func job(_ invocation: ClaimedInvocation, _ folder: String) throws -> Sandbox.Job {
-        var job = Sandbox.Job(command: [Self.root + "/bootstrap"], memoryMiB: invocation.memoryMiB, directory: Self.root)
-        job.view.show(folder, at: Self.root)
-        var libraries = Self.systemLibraries + [Self.root, Self.root + "/lib"]
+        var job = Sandbox.Job(command: [Self.taskRoot + "/bootstrap"], memoryMiB: invocation.memoryMiB, directory: Self.taskRoot)
+        job.view.mount(folder, at: Self.taskRoot)
+        var libraries = Self.systemLibraries + [Self.taskRoot, Self.taskRoot + "/lib"]
         if invocation.runtime.hasPrefix("python3") {
             let python = try python.get()
             job.command = [python.executable, "-m", "awslambdaric", invocation.handler]
-            job.view.showIfThere(python.paths)
-            libraries.insert(python.libraries, at: 0)
+            job.view.mountIfPresent(python.paths)
+            libraries.insert(python.libraryDirectory, at: 0)
         } else if !invocation.runtime.hasPrefix("provided") {
             throw FunctionFailure.configuration("The runner has no runtime '\(invocation.runtime)'; it has python3.* and provided*.")
         }
         let authorities = cluster.settings.authoritiesFile ?? Sandbox.systemTrustFile
-        if let authorities { try job.view.put(copyOf: authorities, at: Self.authoritiesPlace) }
+        if let authorities { try job.view.addFile(copyOf: authorities, at: Self.caBundlePath) }
         let url = cluster.endpoint.url
         let defaults = [
-            "SECRETS_MANAGER_ENDPOINT": url, "AWS_ENDPOINT_URL": url, "AWS_CA_BUNDLE": Self.authoritiesPlace,
+            "SECRETS_MANAGER_ENDPOINT": url, "AWS_ENDPOINT_URL": url, "AWS_CA_BUNDLE": Self.caBundlePath,
             "LD_LIBRARY_PATH": libraries.joined(separator: ":"),
         ]
         for variables in [defaults, invocation.variables, reservedVariables(invocation)] { job.environment.merge(variables) { $1 } }
@@ -80,7 +82,7 @@ struct ProgramFunction: Sendable {
     private func reservedVariables(_ invocation: ClaimedInvocation) -> [String: String] {
         let (key, region) = (invocation.credentials, cluster.settings.region)
         return [
-            "_HANDLER": invocation.handler, "LAMBDA_TASK_ROOT": Self.root, "LAMBDA_RUNTIME_DIR": "/var/runtime",
+            "_HANDLER": invocation.handler, "LAMBDA_TASK_ROOT": Self.taskRoot, "LAMBDA_RUNTIME_DIR": "/var/runtime",
             "AWS_EXECUTION_ENV": "AWS_Lambda_\(invocation.runtime)", "AWS_LAMBDA_INITIALIZATION_TYPE": "on-demand",
             "AWS_LAMBDA_FUNCTION_NAME": invocation.name, "AWS_LAMBDA_FUNCTION_VERSION": "$LATEST",
             "AWS_LAMBDA_FUNCTION_MEMORY_SIZE": "\(invocation.memoryMiB)",

@@ -4,10 +4,11 @@ internal import Processes
 internal import Synchronization
 internal import Telemetry
 
-/// The Lambda Runtime API for one invocation. Safe from any thread.
+/// The Lambda Runtime API for one invocation. Thread-safe.
 ///
-/// Every sandbox and every user of the machine can reach its port, and its clients know no password. But they send the name that they dial, as
-/// `Host`. So the name is the password: it is random, and stands in the /etc/hosts of one sandbox.
+/// Every sandbox and every local user can reach its port, and runtime clients do not authenticate. They do send the
+/// host name in the `Host` header, so that name acts as the password: it is random, and appears only in one sandbox's
+/// /etc/hosts.
 final class RuntimeAPI: Sendable {
     private static let base = "/2018-06-01/runtime/"
 
@@ -27,23 +28,24 @@ final class RuntimeAPI: Sendable {
         }
     }
 
-    let host = "r" + RuntimeAPI.randomDigits(bytes: 16) + ".runtime.internal"
+    let host = "r" + RuntimeAPI.randomHex(bytes: 16) + ".runtime.internal"
     private let invocation: ClaimedInvocation
     private let timer: ProcessTimer
     private let current = Mutex(State.starting)
 
-    /// - Parameter timer: The program's. It begins anew with the event, and expires with the answer.
+    /// - Parameter timer: The program's timer. It restarts when the event is delivered, and expires when the program
+    ///   responds.
     init(_ invocation: ClaimedInvocation, timer: ProcessTimer) { (self.invocation, self.timer) = (invocation, timer) }
 
     var state: State { current.withLock { $0 } }
 
-    /// Compares digests, whose timing tells nothing of the name.
-    func admits(_ head: HTTPRequestHead) -> Bool {
+    /// Checks the `Host` header. Compares digests, so that timing reveals nothing about the secret name.
+    func isAuthorized(_ head: HTTPRequestHead) -> Bool {
         let (given, own) = (Array((head.headers.first(name: "host") ?? "").prefix { $0 != ":" }.utf8), Array(host.utf8))
         return SHA256.hash(given.span.bytes) == SHA256.hash(own.span.bytes)
     }
 
-    /// - Returns: Nil for a request for a second event, which waits until the program is ended.
+    /// - Returns: Nil if the program requests a second event; that request hangs until the program is killed.
     func reply(to head: HTTPRequestHead, body: [UInt8], trailers: HTTPHeaders?) -> Reply? {
         guard head.uri.hasPrefix(Self.base) else { return .refusal(.notFound, "NotFound") }
         let route = String(head.uri.dropFirst(Self.base.count))
@@ -56,7 +58,8 @@ final class RuntimeAPI: Sendable {
                 return event
             case (.GET, "invocation/next", _): return nil
             case (.POST, response, .running), (.POST, error, .running), (.POST, "init/error", .starting):
-                // Go's client tells in a trailer that it has failed in the middle of an answer, and leaves it empty otherwise.
+                // Go's runtime client sets this trailer if it fails partway through a response, and leaves it empty
+                // otherwise.
                 let lateError = trailers?.first(name: "lambda-runtime-function-error-type") ?? ""
                 state = .answered(FunctionOutcome(answer: body, isError: route != response || !lateError.isEmpty))
                 timer.expire()
@@ -78,12 +81,12 @@ final class RuntimeAPI: Sendable {
         return Reply(status: .ok, body: invocation.payload, headers: headers)
     }
 
-    /// In X-Ray's form. Nothing is traced.
+    /// Returns an ID in X-Ray's format. Nothing is actually traced.
     private static func newTraceID() -> String {
-        "Root=1-\(String(WallClock.milliseconds / 1_000, radix: 16))-\(randomDigits(bytes: 12));Parent=\(randomDigits(bytes: 8));Sampled=0"
+        "Root=1-\(String(WallClock.milliseconds / 1_000, radix: 16))-\(randomHex(bytes: 12));Parent=\(randomHex(bytes: 8));Sampled=0"
     }
 
-    private static func randomDigits(bytes count: Int) -> String {
+    private static func randomHex(bytes count: Int) -> String {
         SecureRandom.bytes(count).map { String(Int($0) + 0x100, radix: 16).dropFirst() }.joined()
     }
 }

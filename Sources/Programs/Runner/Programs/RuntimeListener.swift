@@ -3,7 +3,8 @@ internal import NIOHTTP1
 internal import NIOPosix
 internal import Synchronization
 
-/// Serves a ``RuntimeAPI`` on a port of 127.0.0.1. Not with the gateway's server, which refuses the trailers that Go's client sends.
+/// Serves a ``RuntimeAPI`` on a port of 127.0.0.1. Does not use the gateway's HTTP server, which rejects the trailers
+/// that Go's runtime client sends.
 struct RuntimeListener: Sendable {
     let port: Int
     private let channel: any Channel
@@ -24,10 +25,11 @@ struct RuntimeListener: Sendable {
         return RuntimeListener(port: port, channel: channel)
     }
 
-    /// With all its connections.
+    /// Closes the listener and all its connections.
     func close() { channel.close(promise: nil) }
 
-    /// The oldest give way, so that idle ones neither use up the runner's descriptors nor keep the program out.
+    /// Limits open connections by closing the oldest, so that idle ones can neither exhaust the runner's file
+    /// descriptors nor lock the program out.
     private final class Connections: Sendable {
         private static let countMax = 16
         private let open = Mutex<[any Channel]>([])
@@ -43,25 +45,25 @@ struct RuntimeListener: Sendable {
         }
     }
 
-    /// One request, one answer, and the end. Belongs to the channel's event loop.
+    /// Handles one request, then closes the connection. Confined to the channel's event loop.
     private final class Handler: ChannelInboundHandler {
         typealias InboundIn = HTTPServerRequestPart
         typealias OutboundOut = HTTPServerResponsePart
 
         private let api: RuntimeAPI
-        /// Of a request that is admitted and not answered yet.
+        /// The head of the authorized request, until that request is answered.
         private var head: HTTPRequestHead?
         private var body: [UInt8] = []
-        private var isUsed = false
+        private var hasReceivedRequest = false
 
         init(api: RuntimeAPI) { self.api = api }
 
         func channelRead(context: ChannelHandlerContext, data: NIOAny) {
             switch unwrapInboundIn(data) {
             case .head(let head):
-                guard !isUsed else { return }
-                isUsed = true
-                guard api.admits(head) else { return send(.refusal(.forbidden, "Forbidden"), context) }
+                guard !hasReceivedRequest else { return }
+                hasReceivedRequest = true
+                guard api.isAuthorized(head) else { return send(.refusal(.forbidden, "Forbidden"), context) }
                 self.head = head
                 if head.headers.contains(name: "expect") {
                     context.writeAndFlush(wrapOutboundOut(.head(HTTPResponseHead(version: .http1_1, status: .continue))), promise: nil)

@@ -4,13 +4,14 @@ internal import Glibc
 internal import JSON
 internal import Processes
 
-/// `conclave-database`, which links the databases' client libraries. It runs in the sandbox and has no credentials for the cluster.
+/// Runs `conclave-database`, the helper that links the database client libraries. It runs in the sandbox and has no
+/// cluster credentials.
 struct DatabaseHelper: Sendable {
     private static let name = "conclave-database"
-    private static let place = "/var/runtime/" + name
-    private static let libraryPlace = "/var/runtime/lib"
+    private static let sandboxPath = "/var/runtime/" + name
+    private static let sandboxLibraryPath = "/var/runtime/lib"
 
-    /// Where this program has Swift's runtime from. Nil if it is linked in, as in a release.
+    /// The directory from which this process loaded the Swift runtime. Nil if it is statically linked, as in a release.
     private static let swiftLibraries: String? = {
         let library = "/libswiftCore.so"
         let line = (try? TextFile.read("/proc/self/maps"))?.split(separator: "\n").first { $0.hasSuffix(library) }
@@ -19,18 +20,18 @@ struct DatabaseHelper: Sendable {
 
     let sandbox: Sandbox
 
-    /// - Returns: What it has done.
-    func ask(_ request: SecretBytes, for invocation: ClaimedInvocation) async throws -> String {
-        var job = Sandbox.Job(command: [Self.place], memoryMiB: invocation.memoryMiB)
+    /// - Returns: The helper's description of what it did.
+    func send(_ request: SecretBytes, for invocation: ClaimedInvocation) async throws -> String {
+        var job = Sandbox.Job(command: [Self.sandboxPath], memoryMiB: invocation.memoryMiB)
         job.input = request
-        job.view.show(try Self.find(), at: Self.place)
+        job.view.mount(try Self.find(), at: Self.sandboxPath)
         if let libraries = Self.swiftLibraries {
-            job.view.show(libraries, at: Self.libraryPlace)
-            job.environment["LD_LIBRARY_PATH"] = Self.libraryPlace
+            job.view.mount(libraries, at: Self.sandboxLibraryPath)
+            job.environment["LD_LIBRARY_PATH"] = Self.sandboxLibraryPath
         }
         let run = try await sandbox.run(job, ProcessTimer(.seconds(invocation.timeoutSeconds)))
-        guard case .exited(let status) = run.ending else { throw run.ending.failure(of: invocation) }
-        // Libraries print warnings of their own.
+        guard case .exited(let status) = run.exitStatus else { throw run.exitStatus.failure(of: invocation) }
+        // Skip lines that are not the helper's JSON, since client libraries print their own warnings.
         guard let message = run.lines.compactMap({ SecretObject(SecretBytes(utf8: $0))?.string("message") }).last else {
             let hint = status == 127 ? " Are libpq and libmariadb installed?" : ""
             throw FunctionFailure.unavailable("\(Self.name) ended with status \(status) and no answer.\(hint)")
@@ -40,7 +41,7 @@ struct DatabaseHelper: Sendable {
     }
 
     private static func find() throws -> String {
-        let folder = "/" + (try ChildProcess.ownProgram()).split(separator: "/").dropLast().joined(separator: "/")
+        let folder = "/" + (try ChildProcess.executablePath()).split(separator: "/").dropLast().joined(separator: "/")
         guard let path = ["\(folder)/\(name)", "\(folder)/../libexec/conclave/\(name)"].first(where: { (path: String) in access(path, X_OK) == 0 })
         else {
             throw FunctionFailure.unavailable("The runner finds no \(name), neither beside its executable nor in ../libexec/conclave.")

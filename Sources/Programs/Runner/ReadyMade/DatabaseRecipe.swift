@@ -1,7 +1,7 @@
 internal import Crypto
 internal import JSON
 
-/// The password of a database's user. This side knows the secrets; ``DatabaseHelper`` knows the database.
+/// Rotates a database user's password. This type handles the secrets; ``DatabaseHelper`` talks to the database.
 struct DatabaseRecipe: RotationRecipe {
     enum Engine: String { case postgresql, mysql }
     enum Users: String { case single, alternating }
@@ -16,9 +16,9 @@ struct DatabaseRecipe: RotationRecipe {
 
     func newValue(for secret: RotatingSecret) async throws -> SecretBytes {
         var value = try await secret.current()
-        // A pending value is there to stay, so it must not inherit a fault.
+        // Validate first: a pending value cannot be changed later, so it must not inherit a missing field.
         for name in ["host", "username", "password"] + (users == .alternating ? ["masterarn"] : []) where value.secret(name) == nil {
-            throw Self.lacks(name)
+            throw Self.missingField(name)
         }
         if users == .alternating { value.set("username", .string(try otherUser(than: value, secret.invocation))) }
         value.set("password", .secret(Self.isRedshift(value) ? try await Self.redshiftPassword(for: secret) : try await secret.newPassword()))
@@ -27,7 +27,8 @@ struct DatabaseRecipe: RotationRecipe {
 
     private static func isRedshift(_ value: SecretObject) -> Bool { value.string("engine") == "redshift" }
 
-    /// Redshift gets a hash, and so cannot apply its rules itself.
+    /// Generates a password that meets Redshift's rules. Redshift receives only a hash, so it cannot enforce them
+    /// itself.
     private static func redshiftPassword(for secret: RotatingSecret) async throws -> SecretBytes {
         let password = try await secret.newPassword(without: #"'"\/@"#)
         let hasEachClass = ["AZ", "az", "09"].map { Array($0.utf8) }.allSatisfy { ends in
@@ -40,16 +41,16 @@ struct DatabaseRecipe: RotationRecipe {
         return password
     }
 
-    private static func lacks(_ name: String) -> FunctionFailure { .configuration("The secret's JSON has no string '\(name)'.") }
+    private static func missingField(_ name: String) -> FunctionFailure { .configuration("The secret's JSON has no string '\(name)'.") }
 
     private func otherUser(than value: SecretObject, _ invocation: ClaimedInvocation) throws(FunctionFailure) -> String {
-        guard let user = value.string("username") else { throw Self.lacks("username") }
+        guard let user = value.string("username") else { throw Self.missingField("username") }
         if user.hasSuffix(Self.cloneSuffix) { return String(user.dropLast(Self.cloneSuffix.count)) }
         let clone = user + Self.cloneSuffix
         let tooLong = "With '\(Self.cloneSuffix)' the user's name is longer than"
         switch engine {
         case .postgresql:
-            // PostgreSQL would cut it short, perhaps to the first user's.
+            // PostgreSQL would silently truncate a longer name, possibly to the original user's name.
             let limit = Self.isRedshift(value) ? 127 : 63
             guard clone.utf8.count <= limit else { throw .configuration("\(tooLong) \(limit) bytes.") }
         case .mysql:
@@ -59,11 +60,11 @@ struct DatabaseRecipe: RotationRecipe {
         return clone
     }
 
-    func set(_ secret: RotatingSecret) async throws -> String { try await ask("set", secret) }
-    func test(_ secret: RotatingSecret) async throws -> String { try await ask("test", secret) }
-    func check(_ secret: RotatingSecret) async throws -> String { try await ask("check", secret) }
+    func set(_ secret: RotatingSecret) async throws -> String { try await runHelper("set", secret) }
+    func test(_ secret: RotatingSecret) async throws -> String { try await runHelper("test", secret) }
+    func check(_ secret: RotatingSecret) async throws -> String { try await runHelper("check", secret) }
 
-    private func ask(_ action: String, _ secret: RotatingSecret) async throws -> String {
+    private func runHelper(_ action: String, _ secret: RotatingSecret) async throws -> String {
         let current = try await secret.current()
         let isTest = secret.invocation.isTest
         let stored = isTest ? try await secret.anyPending() : try await secret.pending()
@@ -78,9 +79,9 @@ struct DatabaseRecipe: RotationRecipe {
         request.set("pending", pending.json)
         if let previous = try await secret.previous().flatMap(SecretObject.init) { request.set("previous", previous.json) }
         if users == .alternating {
-            guard let arn = current.string("masterarn") else { throw Self.lacks("masterarn") }
+            guard let arn = current.string("masterarn") else { throw Self.missingField("masterarn") }
             request.set("administrator", try await secret.secrets.currentObject(of: arn, called: "The secret that masterarn names").json)
         }
-        return try await helper.ask(request.text, for: secret.invocation)
+        return try await helper.send(request.text, for: secret.invocation)
     }
 }

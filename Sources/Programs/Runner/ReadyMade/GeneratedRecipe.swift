@@ -1,12 +1,12 @@
 internal import Crypto
 internal import JSON
 
-/// A random password becomes the value, or one member of it. Nobody else is told.
+/// Replaces the secret's value, or one JSON member of it, with a random password. Updates no external system.
 struct GeneratedRecipe: RotationRecipe {
     func newValue(for secret: RotatingSecret) async throws -> SecretBytes {
         guard let key = secret.invocation.variables["JSON_KEY"] else { return try await secret.newPassword() }
         var value = try await secret.current()
-        // With a slip of the pen the real password would stay as it is, while every rotation succeeds.
+        // Otherwise a typo in JSON_KEY would leave the real password unchanged while every rotation succeeds.
         guard value.json[key] != nil else { throw FunctionFailure.configuration("The secret has no member '\(key)', which JSON_KEY names.") }
         value.set(key, .secret(try await secret.newPassword()))
         return value.text

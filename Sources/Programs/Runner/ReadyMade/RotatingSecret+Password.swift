@@ -3,22 +3,22 @@ internal import Crypto
 internal import JSON
 
 extension RotatingSecret {
-    /// Variables of AWS's templates, and what GetRandomPassword calls them.
-    private static let switches: [(variable: String, member: StaticString)] = [
+    /// Maps the environment variables of AWS's rotation templates to GetRandomPassword parameters.
+    private static let passwordFlags: [(variable: String, member: StaticString)] = [
         ("EXCLUDE_NUMBERS", "ExcludeNumbers"), ("EXCLUDE_PUNCTUATION", "ExcludePunctuation"), ("EXCLUDE_UPPERCASE", "ExcludeUppercase"),
         ("EXCLUDE_LOWERCASE", "ExcludeLowercase"), ("REQUIRE_EACH_INCLUDED_TYPE", "RequireEachIncludedType"),
     ]
-    /// What ends a password in a URL or in quotes.
-    private static let excludedDefault = #":/@"'\"#
+    /// Characters that would terminate a password inside a URL or a quoted string.
+    private static let defaultExcludedCharacters = #":/@"'\"#
 
-    /// A password by the rules in the function's variables.
+    /// Generates a password according to the function's environment variables.
     ///
-    /// - Parameter forbidden: Characters that are left out whatever the variables say.
+    /// - Parameter forbidden: Characters to exclude regardless of those variables.
     func newPassword(without forbidden: String = "") async throws -> SecretBytes {
         let length = try invocation.number("PASSWORD_LENGTH", in: 1...4_096)
-        let flags = try Self.switches.map { ($0.member, try invocation.flag($0.variable)) }
+        let flags = try Self.passwordFlags.map { ($0.member, try invocation.flag($0.variable)) }
         let answer = try await secrets.call("GetRandomPassword") { json in
-            json.member("ExcludeCharacters", (invocation.variables["EXCLUDE_CHARACTERS"] ?? Self.excludedDefault) + forbidden)
+            json.member("ExcludeCharacters", (invocation.variables["EXCLUDE_CHARACTERS"] ?? Self.defaultExcludedCharacters) + forbidden)
             if let length { json.member("PasswordLength", Int64(length)) }
             for case (let member, let flag?) in flags { json.member(member, flag) }
         }

@@ -2,14 +2,15 @@ internal import AWSClient
 internal import Crypto
 internal import JSON
 
-/// What differs between Conclave's own rotation functions. Each string that is returned says what was done.
+/// The target-specific part of a built-in rotation function. Each returned string describes what was done.
 protocol RotationRecipe: Sendable {
     func newValue(for secret: RotatingSecret) async throws -> SecretBytes
     func set(_ secret: RotatingSecret) async throws -> String
     func test(_ secret: RotatingSecret) async throws -> String
-    /// Whether a rotation would work. Changes nothing.
+    /// Checks whether a rotation would work, without changing anything.
     func check(_ secret: RotatingSecret) async throws -> String
-    /// Whether the pending value is another user's, so that the current one stays the model until the rotation ends.
+    /// Whether the pending value belongs to a second user, so that the current user stays the template until the
+    /// rotation ends.
     var alternatesUsers: Bool { get }
 }
 
@@ -17,7 +18,7 @@ extension RotationRecipe {
     var alternatesUsers: Bool { false }
 }
 
-/// The secret of a rotation event, and what the four steps do with its versions. Every step can be repeated.
+/// The secret named in a rotation event, and the four rotation steps on its versions. Every step is idempotent.
 struct RotatingSecret: Sendable {
     private enum Step: String { case createSecret, setSecret, testSecret, finishSecret }
 
@@ -25,11 +26,11 @@ struct RotatingSecret: Sendable {
     let secrets: FunctionSecrets
     private let step: Step
     private let id: String
-    /// The one that is being made.
+    /// The ID of the version that this rotation creates.
     private let version: String
     private let rotationToken: String?
-    /// In a check beside a rotation that has set its password already: that rotation's value, which counts as the current one.
-    private var standIn: SecretObject?
+    /// Replaces the current value during a check, if an unfinished rotation has already set its new password.
+    private var currentOverride: SecretObject?
 
     init(_ invocation: ClaimedInvocation, cluster: RunnerClient) throws(FunctionFailure) {
         guard let event = SecretObject(SecretBytes(utf8: invocation.payload)), let step = event.string("Step").flatMap(Step.init),
@@ -41,13 +42,13 @@ struct RotatingSecret: Sendable {
     }
 
     func current() async throws -> SecretObject {
-        if let standIn { standIn } else { try await secrets.currentObject(of: id, called: "The secret") }
+        if let currentOverride { currentOverride } else { try await secrets.currentObject(of: id, called: "The secret") }
     }
 
     func pending() async throws -> SecretBytes? { try await secrets.value(of: id, stage: "AWSPENDING", version: version) }
     func previous() async throws -> SecretBytes? { try await secrets.value(of: id, stage: "AWSPREVIOUS") }
 
-    /// The values of so many of the newest versions, and of all that have a label.
+    /// Returns the values of the `count` newest versions and of all labelled versions.
     func newestValues(_ count: Int) async throws -> [SecretBytes] {
         var versions: [(date: Double, id: String)] = []
         var token: String?
@@ -66,14 +67,15 @@ struct RotatingSecret: Sendable {
             token = page?["NextToken"]?.text
         } while token != nil
         var values: [SecretBytes] = []
-        let labelled = Set(try await holdersOfLabels().values)
+        let labelled = Set(try await versionsByLabel().values)
         for version in labelled.union(versions.sorted { $0.date > $1.date }.prefix(count).map(\.id)) {
             do {
                 if let value = try await secrets.value(of: id, stage: nil, version: version) { values.append(value) }
             } catch let failure as FunctionFailure
                 where !labelled.contains(version) && ["DecryptionFailure", "AccessDeniedException"].contains(failure.type)
             {
-                // A change of the KMS key leaves such a version under the old key, which may be disabled. Its password then counts as unknown.
+                // Changing the KMS key leaves unlabelled versions under the old key, which may be disabled. Treat their
+                // passwords as unknown.
                 continue
             }
         }
@@ -81,25 +83,26 @@ struct RotatingSecret: Sendable {
     }
 
     func perform(_ recipe: any RotationRecipe) async throws -> String {
-        let holders = try await holdersOfLabels()
+        let versionIDs = try await versionsByLabel()
         if invocation.isTest {
-            // Thrown away: it shows that the rules can be met.
+            // The value is discarded; generating it proves that the password rules can be met.
             _ = try await recipe.newValue(for: self)
-            return try await check(recipe, isPending: holders["AWSPENDING"] == version)
+            return try await check(recipe, isPending: versionIDs["AWSPENDING"] == version)
         }
-        guard holders["AWSCURRENT"] != version else { return "The version is current already." }
-        guard holders["AWSPENDING"] == version else {
+        guard versionIDs["AWSCURRENT"] != version else { return "The version is current already." }
+        guard versionIDs["AWSPENDING"] == version else {
             throw FunctionFailure("Function.InvalidEvent", "The version of this rotation does not have the label AWSPENDING.")
         }
         switch step {
         case .createSecret: return try await create(recipe)
         case .setSecret: return try await recipe.set(self)
         case .testSecret: return try await recipe.test(self)
-        case .finishSecret: return try await finish(replacing: holders["AWSCURRENT"])
+        case .finishSecret: return try await finish(replacing: versionIDs["AWSCURRENT"])
         }
     }
 
-    /// The version of a check is the current one, a copy of it, or that of an unfinished rotation whose password the database has.
+    /// Runs a dry run. Its version is the current one, a copy of it, or that of an unfinished rotation whose password
+    /// the database already has.
     private func check(_ recipe: any RotationRecipe, isPending: Bool) async throws -> String {
         guard isPending, let pending = try await pending(), let current = try await secrets.value(of: id, stage: "AWSCURRENT"),
             !isEqualInConstantTime(pending.bytes, current.bytes)
@@ -109,26 +112,26 @@ struct RotatingSecret: Sendable {
             return "\(tested) \(try await recipe.check(self))"
         }
         var rotated = self
-        rotated.standIn = SecretObject(pending)
+        rotated.currentOverride = SecretObject(pending)
         func relabelled(_ text: String) -> String { text.replacing("AWSCURRENT", with: "AWSPENDING") }
         do { return relabelled(try await recipe.check(rotated)) } catch let failure as FunctionFailure {
             throw FunctionFailure(failure.type, relabelled(failure.message))
         }
     }
 
-    /// Versions, by label.
-    private func holdersOfLabels() async throws -> [String: String] {
+    /// Maps each staging label to the ID of the version that has it.
+    private func versionsByLabel() async throws -> [String: String] {
         let answer = try await secrets.call("DescribeSecret") { $0.member("SecretId", id) }
         guard case .object(let versions)? = answer.members?["VersionIdsToStages"] else { return [:] }
-        var holders: [String: String] = [:]
+        var versionIDs: [String: String] = [:]
         for version in versions {
             guard case .array(let labels) = version.value else { continue }
-            for label in labels.compactMap(\.text) { holders[label] = version.name }
+            for label in labels.compactMap(\.text) { versionIDs[label] = version.name }
         }
-        return holders
+        return versionIDs
     }
 
-    /// Whichever version has the label: in a check, that of a rotation that is failing.
+    /// Returns the AWSPENDING value regardless of its version ID. During a check, it belongs to a failing rotation.
     func anyPending() async throws -> SecretBytes? { try await secrets.value(of: id, stage: "AWSPENDING") }
 
     private func create(_ recipe: any RotationRecipe) async throws -> String {
@@ -153,8 +156,8 @@ struct RotatingSecret: Sendable {
                 if let current { json.member("RemoveFromVersionId", current) }
             }
         } catch let refusal as FunctionFailure {
-            // After a lost answer the call is made again, and finds the label moved.
-            guard try await holdersOfLabels()["AWSCURRENT"] == version else { throw refusal }
+            // If the response was lost, the retried call fails because the label has already moved.
+            guard try await versionsByLabel()["AWSCURRENT"] == version else { throw refusal }
         }
         return "The version is current."
     }

@@ -3,65 +3,67 @@ internal import Crypto
 internal import Glibc
 internal import Processes
 
-/// The files that a sandbox shows, as arguments of bubblewrap. What is not named is not there.
+/// Builds the bubblewrap arguments for a sandbox's file system. Only paths added here exist in the sandbox.
 struct SandboxView: Sendable {
-    /// Programs and libraries, and what it takes to find them and other hosts. Not all of /usr: /usr/local has an etc and a var.
-    private static let system = [
+    /// Programs, libraries, and the files needed to locate them and to resolve hosts. Omits the rest of /usr, since
+    /// /usr/local has its own etc and var.
+    private static let systemPaths = [
         "/bin", "/sbin", "/lib", "/lib64", "/usr/bin", "/usr/sbin", "/usr/lib", "/usr/lib64", "/usr/libexec", "/usr/share", "/usr/local/bin",
         "/usr/local/lib", "/usr/local/lib64", "/etc/alternatives", "/etc/ld.so.cache", "/etc/resolv.conf", "/etc/services", "/etc/protocols",
     ]
 
     private(set) var arguments: [String] = []
-    /// Bubblewrap's descriptors from 3 on.
-    private(set) var files: [OpenFile] = []
+    /// Files that bubblewrap inherits, starting at descriptor 3.
+    private(set) var files: [OwnedDescriptor] = []
     private var folders: Set<String> = ["/tmp"]
 
-    init() { showIfThere(Self.system) }
+    init() { mountIfPresent(Self.systemPaths) }
 
-    /// At their own paths.
-    mutating func showIfThere(_ paths: [String]) {
-        for path in paths where access(path, F_OK) == 0 && !folders.contains(path) { show(path, at: path) }
+    /// Mounts each existing path read-only at the same path in the sandbox.
+    mutating func mountIfPresent(_ paths: [String]) {
+        for path in paths where access(path, F_OK) == 0 && !folders.contains(path) { mount(path, at: path) }
     }
 
-    mutating func show(_ path: String, at place: String, isWritable: Bool = false) {
-        add([isWritable ? "--bind" : "--ro-bind", path], at: place)
-        folders.insert(place)
+    mutating func mount(_ path: String, at destination: String, isWritable: Bool = false) {
+        add([isWritable ? "--bind" : "--ro-bind", path], at: destination)
+        folders.insert(destination)
     }
 
-    /// A copy, which the sandbox can read whoever owns the original.
-    mutating func put(_ file: OpenFile, at place: String) { add(["--perms", "0444", "--file", pass(file)], at: place) }
+    /// Adds a copy of the file, which the sandbox can read regardless of who owns the original.
+    mutating func addFile(_ file: OwnedDescriptor, at destination: String) { add(["--perms", "0444", "--file", passDescriptor(file)], at: destination) }
 
-    mutating func put(_ text: String, at place: String) throws(CommandFailure) { put(try .inMemory([SecretBytes(utf8: text)]), at: place) }
+    mutating func addFile(_ text: String, at destination: String) throws(CommandFailure) { addFile(try .inMemory([SecretBytes(utf8: text)]), at: destination) }
 
-    mutating func put(copyOf path: String, at place: String) throws(CommandFailure) {
-        put(try OpenFile(open(path, O_RDONLY | O_CLOEXEC), "open '\(path)'"), at: place)
+    mutating func addFile(copyOf path: String, at destination: String) throws(CommandFailure) {
+        addFile(try OwnedDescriptor(open(path, O_RDONLY | O_CLOEXEC), "open '\(path)'"), at: destination)
     }
 
-    mutating func link(_ place: String, to target: String) { add(["--symlink", target], at: place) }
+    mutating func addSymlink(_ path: String, to target: String) { add(["--symlink", target], at: path) }
 
-    /// - Returns: The number by which bubblewrap knows the file.
-    mutating func pass(_ file: OpenFile) -> String {
+    /// - Returns: The descriptor number under which bubblewrap inherits the file.
+    mutating func passDescriptor(_ file: OwnedDescriptor) -> String {
         files.append(file)
         return "\(Int(STDERR_FILENO) + files.count)"
     }
 
-    /// Folders that bubblewrap makes unasked may be closed to all but their owner.
-    private mutating func add(_ words: [String], at place: String) {
+    /// Creates parent directories explicitly, since those that bubblewrap creates implicitly may be accessible only to
+    /// their owner.
+    private mutating func add(_ words: [String], at destination: String) {
         var folder = ""
-        for name in place.split(separator: "/").dropLast() {
+        for name in destination.split(separator: "/").dropLast() {
             folder += "/" + name
             if folders.insert(folder).inserted { arguments += ["--dir", folder] }
         }
-        arguments += words + [place]
+        arguments += words + [destination]
     }
 
-    /// - Parameter more: What is shown besides the system.
-    /// - Throws: ``CommandFailure`` if functions would see one of the paths.
+    /// - Parameter more: Paths mounted in addition to the system paths.
+    /// - Throws: ``CommandFailure`` if one of `paths` would be visible to functions.
     static func checkHidden(_ paths: [String], besides more: [String]) throws(CommandFailure) {
-        let shown = (system + more).compactMap(resolved)
+        let mounted = (systemPaths + more).compactMap(resolved)
         for path in paths.compactMap(resolved) {
-            guard let folder = shown.first(where: { (path + "/").hasPrefix($0 + "/") }) else { continue }
-            throw CommandFailure(description: "'\(path)' lies in '\(folder)', which functions can see; move it elsewhere")
+            guard let folder = mounted.first(where: { (path + "/").hasPrefix($0 + "/") }) else { continue }
+            throw CommandFailure(description: "'\(path)' is inside '\(folder)', which functions can see; move it elsewhere")
         }
     }
 

@@ -2,23 +2,23 @@ internal import CommandLine
 internal import Encodings
 internal import Glibc
 
-/// Whom URL functions may call. Decides by what it is given, and asks nobody.
+/// The allowlist of hosts that URL functions may call. Does no DNS lookups or other I/O.
 package struct AllowedHosts: Sendable {
     struct Entry: Sendable {
         let host: String
-        /// Nil for any.
+        /// Nil matches any port.
         let port: UInt16?
-        /// Whether it stands for the names below the host.
-        let isDomain: Bool
+        /// Whether the entry is a wildcard that matches the subdomains of `host`.
+        let isWildcard: Bool
 
-        static func read(_ text: String) throws(Objection) -> Entry {
-            let isDomain = text.hasPrefix("*.")
-            let rest = text.dropFirst(isDomain ? 2 : 0).lowercased()
-            if let address = NodeAddress(rest) { return Entry(host: address.host, port: address.port, isDomain: isDomain) }
+        static func read(_ text: String) throws(InvalidValue) -> Entry {
+            let isWildcard = text.hasPrefix("*.")
+            let rest = text.dropFirst(isWildcard ? 2 : 0).lowercased()
+            if let address = NodeAddress(rest) { return Entry(host: address.host, port: address.port, isWildcard: isWildcard) }
             guard let address = NodeAddress(rest + ":443") else {
-                throw Objection("is not a host like rotate.example.org, rotate.example.org:8443 or *.example.org")
+                throw InvalidValue("is not a host like rotate.example.org, rotate.example.org:8443 or *.example.org")
             }
-            return Entry(host: address.host, port: nil, isDomain: isDomain)
+            return Entry(host: address.host, port: nil, isWildcard: isWildcard)
         }
     }
 
@@ -28,12 +28,12 @@ package struct AllowedHosts: Sendable {
         let host = target.host.lowercased()
         var number = in_addr()
         let isName = inet_aton(host, &number) == 0 && !host.contains(":")
-        return entries.contains { ($0.isDomain ? isName && host.hasSuffix("." + $0.host) : host == $0.host) && $0.port ?? target.port == target.port }
+        return entries.contains { ($0.isWildcard ? isName && host.hasSuffix("." + $0.host) : host == $0.host) && $0.port ?? target.port == target.port }
     }
 
-    /// Whether an address that an allowed host resolves to may be dialled. Whoever answers for a name must not lead the runner to its own
-    /// machine, so loopback has to be allowed by its address.
-    static func mayDial(_ address: String, for host: String) -> Bool {
+    /// Whether the runner may connect to an address that an allowed host resolves to. A loopback address must be
+    /// allowed literally, so that whoever controls a DNS name cannot direct the runner to its own machine.
+    static func canConnect(_ address: String, for host: String) -> Bool {
         guard let bits = bits(of: address) else { return false }
         func isIn(_ networks: [(String, Int)]) -> Bool {
             networks.contains { start, length in Self.bits(of: start).map { ($0 ^ bits) >> ((start.contains(":") ? 128 : 32) - length) == 0 } ?? true
@@ -44,13 +44,14 @@ package struct AllowedHosts: Sendable {
 
     private static let loopback = [("127.0.0.0", 8), ("::1", 128)]
     private static let forbidden = [
-        // Unspecified, which Linux takes for this machine; link-local; multicast and reserved.
+        // Unspecified (which Linux treats as this machine), link-local, multicast and reserved addresses.
         ("0.0.0.0", 8), ("::", 96), ("169.254.0.0", 16), ("fe80::", 10), ("224.0.0.0", 3), ("ff00::", 8),
-        // Metadata services of clouds that are not link-local.
+        // Cloud metadata services that are not link-local.
         ("fd00:ec2::", 32), ("fd20:ce::254", 128), ("100.100.100.200", 32), ("168.63.129.16", 32),
     ]
 
-    /// An IPv4 address has the same bits whether it is plain, mapped or behind NAT64's prefix (RFC 6052).
+    /// Parses an IP address. An IPv4 address gives the same value whether it is plain, IPv4-mapped or NAT64-prefixed
+    /// (RFC 6052).
     private static func bits(of address: String) -> UInt128? {
         var bytes = [UInt8](repeating: 0, count: 16)
         guard inet_pton(AF_INET6, address.contains(":") ? address : "::ffff:" + address, &bytes) == 1 else { return nil }

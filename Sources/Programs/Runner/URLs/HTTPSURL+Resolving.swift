@@ -3,7 +3,7 @@ internal import Encodings
 internal import Glibc
 
 extension HTTPSURL {
-    /// The addresses of its host. Blocks.
+    /// Resolves the URL's host to IP addresses. Blocks the calling thread.
     func resolve() throws(FunctionFailure) -> [String] {
         var hints = addrinfo()
         hints.ai_socktype = CInt(SOCK_STREAM.rawValue)

@@ -9,8 +9,8 @@ internal import Processes
 internal import TLS
 internal import Telemetry
 
-/// Posts an event to an HTTPS endpoint, signed as Standard Webhooks are. Its keys are secrets that the function's role reads, so that no
-/// function can speak with the keys of another.
+/// Posts an event to an HTTPS endpoint, signed according to Standard Webhooks. The keys are secrets read with the
+/// function's role, so one function cannot use another's keys.
 struct URLFunction: Sendable {
     private static let keyPrefix = "whsec_"
     private static let keyBytesMin = 24
@@ -35,21 +35,21 @@ struct URLFunction: Sendable {
             await connection.close()
             return Self.outcome(answer)
         } catch let failure as ClientFailure {
-            let distrust = failure.distrust.map { "The certificate of \(url.endpoint.url) is not trusted (\($0)); see the runner's --trust-file." }
+            let distrust = failure.certificateError.map { "The certificate of \(url.endpoint.url) is not trusted (\($0)); see the runner's --trust-file." }
             throw FunctionFailure("URL.Unreachable", distrust ?? "There is \(failure).")
         }
     }
 
-    /// Dials the very addresses that were judged: a second look-up could give others.
+    /// Connects to exactly the addresses that were checked, since a second DNS lookup could return different ones.
     private func connect(_ url: HTTPSURL, _ context: TLSContext, _ invocation: ClaimedInvocation) async throws -> HTTPSConnection {
         let host = url.endpoint.address.host
         var failure: any Error = FunctionFailure("URL.NotAllowed", "\(host) leads to a loopback, link-local or reserved address.")
-        for address in try await blocking({ try url.resolve() }) where AllowedHosts.mayDial(address, for: host) {
+        for address in try await runBlocking({ try url.resolve() }) where AllowedHosts.canConnect(address, for: host) {
             try Task.checkCancellation()
             do {
-                // The invocation's own deadline comes first.
-                let patience = TimeAmount.seconds(Int64(invocation.timeoutSeconds) + 5)
-                return try await HTTPSConnection.open(url.endpoint, dialing: address, context: context, answerTimeout: patience)
+                // Longer than the invocation's timeout, so that the invocation's deadline fires first.
+                let timeout = TimeAmount.seconds(Int64(invocation.timeoutSeconds) + 5)
+                return try await HTTPSConnection.open(url.endpoint, dialing: address, context: context, answerTimeout: timeout)
             } catch { failure = error }
         }
         throw failure
@@ -83,7 +83,7 @@ struct URLFunction: Sendable {
         let key = isEncoded ? Base64.decode(value.bytes.extracting(droppingFirst: Self.keyPrefix.utf8.count)) : value
         guard let key, key.count >= Self.keyBytesMin else {
             throw FunctionFailure.configuration(
-                "\(title) needs \(Self.keyBytesMin) bytes or more, as they are or in base64 behind \(Self.keyPrefix).")
+                "\(title) needs \(Self.keyBytesMin) bytes or more, as they are or in base64 after \(Self.keyPrefix).")
         }
         return HMACKey(key)
     }
@@ -99,7 +99,7 @@ struct URLFunction: Sendable {
         return context
     }
 
-    private static func outcome(_ answer: ClusterAnswer) -> FunctionOutcome {
+    private static func outcome(_ answer: ClientResponse) -> FunctionOutcome {
         switch answer.status {
         case 200..<300:
             return answer.body.withUnsafeBytes { FunctionOutcome(answer: $0.isEmpty ? Array("null".utf8) : Array($0), isError: false) }

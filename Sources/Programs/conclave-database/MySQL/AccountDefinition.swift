@@ -1,22 +1,22 @@
-/// What SHOW CREATE USER says of an account. Pure.
+/// The parsed output of SHOW CREATE USER. Does no I/O.
 struct AccountDefinition {
-    /// A way to log in. MariaDB lets an account have several, of which any will do.
-    struct Method {
+    /// An authentication method. A MariaDB account can have several, any of which is enough to log in.
+    struct AuthenticationMethod {
         static let native = "mysql_native_password"
-        private static let withPassword = [native, "mysql_old_password", "ed25519", "parsec", "caching_sha2_password", "sha256_password"]
-        private static let withoutPassword = ["unix_socket", "named_pipe", "gssapi"]
+        private static let passwordPlugins = [native, "mysql_old_password", "ed25519", "parsec", "caching_sha2_password", "sha256_password"]
+        private static let passwordlessPlugins = ["unix_socket", "named_pipe", "gssapi"]
 
         let plugin: String
-        /// In quotes: a hash, or what else the plugin is told.
+        /// The plugin's quoted argument, such as a password hash.
         let argument: String?
 
-        var storesPassword: Bool { Self.withPassword.contains(plugin) }
-        /// Like PAM, which may ask for a password that the server does not keep.
-        var isUnknown: Bool { !storesPassword && !Self.withoutPassword.contains(plugin) }
+        var storesPassword: Bool { Self.passwordPlugins.contains(plugin) }
+        /// True for plugins such as PAM, which may check a password that the server does not store.
+        var isUnknown: Bool { !storesPassword && !Self.passwordlessPlugins.contains(plugin) }
         var clause: String { argument.map { "\(plugin) USING \($0)" } ?? plugin }
     }
 
-    /// Options by their first words, with the value that is the default.
+    /// Account options by their leading keywords, with their default values.
     private static let options: [(name: String, default: String)] =
         [
             ("DEFAULT ROLE", "NONE"), ("REQUIRE", "NONE"), ("PASSWORD EXPIRE", "DEFAULT"), ("PASSWORD HISTORY", "DEFAULT"),
@@ -25,20 +25,21 @@ struct AccountDefinition {
         ]
         + ["QUERIES_PER_HOUR", "UPDATES_PER_HOUR", "CONNECTIONS_PER_HOUR", "USER_CONNECTIONS", "STATEMENT_TIME"].map { ("MAX_\($0)", "0") }
 
-    private(set) var methods: [Method] = []
-    private(set) var traits: [Trait] = []
-    /// MySQL's comment and attributes, as a clause. They change no behaviour, so only a new account gets them.
+    private(set) var methods: [AuthenticationMethod] = []
+    private(set) var traits: [AccountTrait] = []
+    /// MySQL's comment and attributes, as a clause. They do not affect behaviour, so they are copied only to a new
+    /// account.
     private(set) var attribute = ""
 
-    /// `lines`: CREATE USER, and on MariaDB perhaps an ALTER USER.
+    /// - Parameter lines: A CREATE USER statement, which MariaDB may follow with an ALTER USER.
     init(_ lines: [String]) {
         for line in lines {
-            var words = Statement.split(line).dropFirst(3)
+            var words = StatementTokenizer.split(line).dropFirst(3)
             var clauses = [(name: "", default: "", value: [String]())]
             while let word = words.first {
-                if let option = Self.options.first(where: { words.starts(with: Statement.split($0.name)) }) {
+                if let option = Self.options.first(where: { words.starts(with: StatementTokenizer.split($0.name)) }) {
                     clauses.append((option.name, option.default, []))
-                    words = words.dropFirst(Statement.split(option.name).count)
+                    words = words.dropFirst(StatementTokenizer.split(option.name).count)
                 } else {
                     if word != "WITH" { clauses[clauses.count - 1].value.append(word) }
                     words = words.dropFirst()
@@ -47,29 +48,30 @@ struct AccountDefinition {
             methods += Self.methods(clauses[0].value)
             for clause in clauses.dropFirst() { add(clause.name, clause.value.joined(separator: " "), default: clause.default) }
         }
-        if methods.isEmpty { methods = [Method(plugin: Method.native, argument: nil)] }
+        if methods.isEmpty { methods = [AuthenticationMethod(plugin: AuthenticationMethod.native, argument: nil)] }
     }
 
-    private mutating func add(_ name: String, _ value: String, default standard: String) {
+    private mutating func add(_ name: String, _ value: String, default defaultValue: String) {
         switch name {
         case "ATTRIBUTE": attribute = "ATTRIBUTE \(value)"
-        case "AND IDENTIFIED": traits.append(.fixed("a further authentication factor"))
-        case _ where value == standard: break
-        // That the password has expired ends with the next one.
+        case "AND IDENTIFIED": traits.append(.manualOnly("a further authentication factor"))
+        case _ where value == defaultValue: break
+        // An expired password is not a lasting difference: setting the next password clears it.
         case "PASSWORD EXPIRE" where value.isEmpty: break
-        // Somebody has shut this user out on purpose.
-        case "ACCOUNT": traits.append(.fixed("ACCOUNT LOCK"))
+        // The account was locked deliberately, so a rotation must not change that.
+        case "ACCOUNT": traits.append(.manualOnly("ACCOUNT LOCK"))
         default:
-            let front = name.hasPrefix("MAX_") ? "WITH \(name)" : name
-            traits.append(.option(name, "\(front) \(value)", default: "\(front) \(standard)"))
+            let keywords = name.hasPrefix("MAX_") ? "WITH \(name)" : name
+            traits.append(.option(name, "\(keywords) \(value)", default: "\(keywords) \(defaultValue)"))
         }
     }
 
-    /// From `IDENTIFIED BY PASSWORD 'hash'`, `IDENTIFIED VIA a OR b USING 'hash'`, or MySQL's `IDENTIFIED 'a' AS 'hash'` without its WITH.
-    private static func methods(_ words: [String]) -> [Method] {
-        if words.starts(with: ["IDENTIFIED", "BY"]) { return [Method(plugin: Method.native, argument: words.last)] }
+    /// Parses `IDENTIFIED BY PASSWORD 'hash'`, `IDENTIFIED VIA a OR b USING 'hash'`, or MySQL's `IDENTIFIED 'a' AS
+    /// 'hash'` (with WITH already removed).
+    private static func methods(_ words: [String]) -> [AuthenticationMethod] {
+        if words.starts(with: ["IDENTIFIED", "BY"]) { return [AuthenticationMethod(plugin: AuthenticationMethod.native, argument: words.last)] }
         return words.dropFirst().drop { $0 == "VIA" }.split(separator: "OR").map { method in
-            Method(plugin: method[method.startIndex].filter { !"'`".contains($0) }, argument: method.dropFirst(2).first)
+            AuthenticationMethod(plugin: method[method.startIndex].filter { !"'`".contains($0) }, argument: method.dropFirst(2).first)
         }
     }
 }

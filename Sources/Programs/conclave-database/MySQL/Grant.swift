@@ -1,68 +1,70 @@
-/// A line of SHOW GRANTS: a GRANT, a partial REVOKE or SET DEFAULT ROLE. Pure.
+/// A parsed line of SHOW GRANTS: a GRANT, a partial REVOKE or SET DEFAULT ROLE. Does no I/O.
 struct Grant {
     private let verb: String
-    /// Between the verb and ON, or the account.
+    /// The privileges or roles: the text between the verb and ON, or between the verb and the account.
     private let list: String
-    /// What follows ON. Nil for roles.
+    /// The text after ON. Nil for a grant of roles.
     private let object: String?
-    /// Whether it may be passed on.
-    private let hasOption: Bool
+    /// Whether the grant has GRANT OPTION or ADMIN OPTION.
+    private let isGrantable: Bool
 
-    /// Nil for what MariaDB lists of roles and PUBLIC, whose names have no host.
+    /// Returns nil for the grants that MariaDB lists for roles and PUBLIC, whose names have no host part.
     init?(_ line: String) {
-        let words = Statement.split(line)
+        let words = StatementTokenizer.split(line)
         guard let end = words.dropLast().firstIndex(where: ["TO", "FROM", "FOR"].contains), end > 1, words[end + 1].utf8.contains(UInt8(ascii: "@"))
         else { return nil }
         let on = words[1..<end].firstIndex(of: "ON")
         verb = words[0]
         list = words[1..<(on ?? end)].joined(separator: " ")
         object = on.map { words[($0 + 1)..<end].joined(separator: " ") }
-        hasOption = words[end...].contains(["GRANT", "OPTION"]) || words[end...].contains(["ADMIN", "OPTION"])
+        isGrantable = words[end...].contains(["GRANT", "OPTION"]) || words[end...].contains(["ADMIN", "OPTION"])
     }
 
-    /// A trait for each privilege, column and role, since the server puts them together in lines as it likes.
-    var traits: [Trait] {
+    /// One trait per privilege, column and role, since the server groups them into lines arbitrarily.
+    var traits: [AccountTrait] {
         if verb == "SET" {
-            return [Trait("the default role", give: Trait.Change("SET \(list) FOR"), remove: Trait.Change("SET DEFAULT ROLE NONE FOR"))]
+            return [AccountTrait("the default role", add: AccountTrait.Change("SET \(list) FOR"), remove: AccountTrait.Change("SET DEFAULT ROLE NONE FOR"))]
         }
-        let items = Statement.split(list, at: ",")
-        guard let object else { return items.flatMap { whole($0, called: "the role \($0)", option: "ADMIN OPTION") } }
-        if list == "PROXY" { return whole("PROXY ON \(object)", called: "PROXY ON \(object)", option: "GRANT OPTION") }
+        let items = StatementTokenizer.split(list, at: ",")
+        guard let object else { return items.flatMap { indivisibleTraits($0, called: "the role \($0)", option: "ADMIN OPTION") } }
+        if list == "PROXY" { return indivisibleTraits("PROXY ON \(object)", called: "PROXY ON \(object)", option: "GRANT OPTION") }
         if object == "*.*", items.allSatisfy(Self.isDynamic) {
-            return items.flatMap { whole("\($0) ON *.*", called: "\($0) ON *.*", option: "GRANT OPTION") }
+            return items.flatMap { indivisibleTraits("\($0) ON *.*", called: "\($0) ON *.*", option: "GRANT OPTION") }
         }
-        let privileges = items.filter { $0 != "USAGE" }.flatMap(Self.byColumn).map { "\($0) ON \(object)" }
+        let privileges = items.filter { $0 != "USAGE" }.flatMap(Self.splitByColumn).map { "\($0) ON \(object)" }
         guard verb == "GRANT" else {
-            return privileges.map { Trait("REVOKE \($0)", give: Trait.Change("REVOKE \($0) FROM"), remove: Trait.Change("GRANT \($0) TO")) }
+            return privileges.map { AccountTrait("REVOKE \($0)", add: AccountTrait.Change("REVOKE \($0) FROM"), remove: AccountTrait.Change("GRANT \($0) TO")) }
         }
-        // On a table that does not exist the server grants only together with CREATE, which ALL includes.
+        // On a table that does not exist, the server accepts a grant only together with CREATE, which ALL includes.
         let isTable = object.utf8.first == UInt8(ascii: "`") && object.utf8.last == UInt8(ascii: "`")
-        let mayCreate = isTable && items.contains(where: ["CREATE", "ALL PRIVILEGES"].contains)
-        let (front, option) = (mayCreate && list != "ALL PRIVILEGES" ? "GRANT CREATE," : "GRANT", hasOption ? "WITH GRANT OPTION" : "")
-        func trait(_ subject: String, give: String, includedIn: String? = nil) -> Trait {
-            var trait = Trait(subject, give: Trait.Change(give, option), remove: Trait.Change("REVOKE \(subject) FROM"))
+        let hasCreate = isTable && items.contains(where: ["CREATE", "ALL PRIVILEGES"].contains)
+        let (keywords, option) = (hasCreate && list != "ALL PRIVILEGES" ? "GRANT CREATE," : "GRANT", isGrantable ? "WITH GRANT OPTION" : "")
+        func trait(_ subject: String, give: String, includedIn: String? = nil) -> AccountTrait {
+            var trait = AccountTrait(subject, add: AccountTrait.Change(give, option), remove: AccountTrait.Change("REVOKE \(subject) FROM"))
             (trait.includedIn, trait.hasValue) = (includedIn, false)
             return trait
         }
-        let traits = privileges.map { trait($0, give: "\(front) \($0) TO", includedIn: "ALL PRIVILEGES ON \(object)") }
-        return hasOption ? traits + [trait("GRANT OPTION ON \(object)", give: "GRANT \(mayCreate ? "CREATE" : "USAGE") ON \(object) TO")] : traits
+        let traits = privileges.map { trait($0, give: "\(keywords) \($0) TO", includedIn: "ALL PRIVILEGES ON \(object)") }
+        return isGrantable ? traits + [trait("GRANT OPTION ON \(object)", give: "GRANT \(hasCreate ? "CREATE" : "USAGE") ON \(object) TO")] : traits
     }
 
-    /// MySQL lists these in lines of their own, and keeps a GRANT OPTION for each. MariaDB's READ_ONLY ADMIN is static.
+    /// MySQL lists dynamic privileges on separate lines, and keeps a GRANT OPTION for each. MariaDB's READ_ONLY ADMIN
+    /// is static.
     private static func isDynamic(_ privilege: String) -> Bool { privilege.contains("_") && !privilege.contains(" ") }
 
-    /// For what loses its option only by being revoked, and then granted again.
-    private func whole(_ what: String, called subject: String, option: String) -> [Trait] {
-        let (grant, revoke) = ("GRANT \(what) TO", Trait.Change("REVOKE \(what) FROM"))
-        let plain = Trait(subject, give: Trait.Change(grant), remove: revoke)
-        return hasOption ? [plain, Trait("\(option) for \(subject)", give: Trait.Change(grant, "WITH \(option)"), remove: revoke)] : [plain]
+    /// Returns the traits of a grant whose GRANT or ADMIN option can only be removed by revoking the grant and granting
+    /// it again.
+    private func indivisibleTraits(_ what: String, called subject: String, option: String) -> [AccountTrait] {
+        let (grant, revoke) = ("GRANT \(what) TO", AccountTrait.Change("REVOKE \(what) FROM"))
+        let plain = AccountTrait(subject, add: AccountTrait.Change(grant), remove: revoke)
+        return isGrantable ? [plain, AccountTrait("\(option) for \(subject)", add: AccountTrait.Change(grant, "WITH \(option)"), remove: revoke)] : [plain]
     }
 
-    /// `UPDATE (a, b)` is `UPDATE (a)` and `UPDATE (b)`.
-    private static func byColumn(_ privilege: String) -> [String] {
-        let words = Statement.split(privilege)
+    /// Splits `UPDATE (a, b)` into `UPDATE (a)` and `UPDATE (b)`.
+    private static func splitByColumn(_ privilege: String) -> [String] {
+        let words = StatementTokenizer.split(privilege)
         guard let last = words.last, last.utf8.first == UInt8(ascii: "(") else { return [privilege] }
         let columns = String(decoding: last.utf8.dropFirst().dropLast(), as: UTF8.self)
-        return Statement.split(columns, at: ",").map { "\(words.dropLast().joined(separator: " ")) (\($0))" }
+        return StatementTokenizer.split(columns, at: ",").map { "\(words.dropLast().joined(separator: " ")) (\($0))" }
     }
 }

@@ -1,34 +1,35 @@
 import CMariaDB
 import COpenSSL
 
-/// Statements that hold a password. MySQL keeps them out of its logs by itself. MariaDB logs them as they come, so it gets the hash that it would
-/// store, unless it needs the password itself: for another plugin, or to judge its strength.
+/// Statements that contain a password. MySQL redacts passwords in its logs. MariaDB logs statements verbatim, so it is
+/// sent the hash instead, unless it needs the plaintext for another plugin or for strength validation.
 extension MySQLConnection {
-    /// How MariaDB refuses a hash. ALTER USER says the second, whatever its reason is.
-    static let refusalsOfHash = [ER_OPTION_PREVENTS_STATEMENT, ER_CANNOT_USER]
+    /// The error codes with which MariaDB rejects a hash. ALTER USER returns the second one for any failure.
+    static let hashRejectedCodes = [ER_OPTION_PREVENTS_STATEMENT, ER_CANNOT_USER]
 
     func definition(of account: String) throws(Failure) -> AccountDefinition { AccountDefinition(try run("SHOW CREATE USER \(account)")) }
 
-    /// Completes CREATE USER or ALTER USER with these methods. All of them that store a password get this one.
-    func identify(_ front: String, by password: String, methods: [AccountDefinition.Method], _ back: String = "") throws(Failure) {
+    /// Runs CREATE USER or ALTER USER with an IDENTIFIED clause for `methods`. Every method that stores a password gets
+    /// `password`.
+    func runWithPassword(_ prefix: String, by password: String, methods: [AccountDefinition.AuthenticationMethod], _ suffix: String = "") throws(Failure) {
         let text = literal(password)
         guard isMariaDB else {
-            try run("\(front) IDENTIFIED WITH \(literal(methods[0].plugin)) BY \(text) \(back)")
+            try run("\(prefix) IDENTIFIED WITH \(literal(methods[0].plugin)) BY \(text) \(suffix)")
             return
         }
         func statement(hash: String?) -> String {
             let clauses = methods.map { method in
                 guard method.storesPassword else { return method.clause }
-                return "\(method.plugin) USING \((method.plugin == AccountDefinition.Method.native ? hash : nil) ?? "PASSWORD(\(text))")"
+                return "\(method.plugin) USING \((method.plugin == AccountDefinition.AuthenticationMethod.native ? hash : nil) ?? "PASSWORD(\(text))")"
             }
-            return "\(front) IDENTIFIED VIA \(clauses.joined(separator: " OR ")) \(back)"
+            return "\(prefix) IDENTIFIED VIA \(clauses.joined(separator: " OR ")) \(suffix)"
         }
         let (hashed, plain) = (statement(hash: Self.nativeHash(of: password).map(literal)), statement(hash: nil))
-        if hashed != plain, try rows(hashed, unless: Self.refusalsOfHash) != nil { return }
+        if hashed != plain, try rows(hashed, unless: Self.hashRejectedCodes) != nil { return }
         try run(plain)
     }
 
-    /// What mysql_native_password stores. Nil where OpenSSL forbids SHA-1.
+    /// The hash that mysql_native_password stores. Nil if OpenSSL forbids SHA-1.
     static func nativeHash(of password: String) -> String? {
         sha1(Array(password.utf8)).flatMap(sha1).map { "*" + $0.map { ($0 < 16 ? "0" : "") + String($0, radix: 16, uppercase: true) }.joined() }
     }

@@ -1,102 +1,107 @@
 import CMariaDB
 
-/// Alternating users in MySQL or MariaDB, as the administrator's session sees them: two accounts with the same pattern of hosts.
+/// Alternating users in MySQL or MariaDB, managed through the administrator's session: two accounts with the same host
+/// pattern.
 struct MySQLPair: UserPair {
-    /// The server keeps a grant when its table, column or routine is dropped, but does not give it again.
-    private static let objectIsGone = [ER_NO_SUCH_TABLE, ER_BAD_FIELD_ERROR, ER_SP_DOES_NOT_EXIST]
-    private static let contradictsPasswordHistory: Int32 = 3638
+    /// Errors for a grant on a dropped table, column or routine. The server keeps such a grant but refuses to issue it
+    /// again.
+    private static let missingObjectCodes = [ER_NO_SUCH_TABLE, ER_BAD_FIELD_ERROR, ER_SP_DOES_NOT_EXIST]
+    private static let passwordHistoryErrorCode: Int32 = 3638
 
     private let connection: MySQLConnection
     private let names: UserNames
-    private let hosts: String
-    /// The accounts, as statements name them.
+    private let hostPattern: String
+    /// The two accounts as quoted `'user'@'host'` names.
     private let current: String
     private let other: String
     private let otherExisted: Bool
 
-    init(_ connection: MySQLConnection, current: String, other: String, hosts: String) throws(Failure) {
-        (self.connection, self.hosts) = (connection, hosts)
+    init(_ connection: MySQLConnection, current: String, other: String, hostPattern: String) throws(Failure) {
+        (self.connection, self.hostPattern) = (connection, hostPattern)
         names = UserNames(current: current, other: other, otherIsOriginal: other.utf8.count < current.utf8.count)
-        (self.current, self.other) = (connection.account(current, at: hosts), connection.account(other, at: hosts))
+        (self.current, self.other) = (connection.account(current, at: hostPattern), connection.account(other, at: hostPattern))
         try connection.checkWritable()
         let users = "\(connection.literal(current)), \(connection.literal(other))"
         let rows = try connection.rows("SELECT user, host FROM mysql.user WHERE user IN (\(users)) AND host <> ''")
-        // To rotate those, too, would hand out accounts whose password the secret does not prove.
-        let namesakes = rows.filter { $0[1] != hosts }.map { connection.account($0[0], at: $0[1]) }
-        guard namesakes.isEmpty else {
-            let advice = "Make one account of those that have one name"
-            throw Failure(.users, "clients that log in as \(namesakes.inWords) would not get the new password. \(advice)")
+        // Refuse same-named accounts on other hosts: rotating them too would grant access to accounts whose password
+        // the secret has not proved.
+        let sameNameAccounts = rows.filter { $0[1] != hostPattern }.map { connection.account($0[0], at: $0[1]) }
+        guard sameNameAccounts.isEmpty else {
+            let advice = "Merge the accounts that share a user name"
+            throw Failure(.users, "clients that log in as \(sameNameAccounts.summary) would not get the new password. \(advice)")
         }
         otherExisted = rows.count > 1
     }
 
-    /// The password comes last, so that the other user keeps its old one where the two cannot be made alike.
+    /// Sets the password last, so that the other user keeps its old one if the two users cannot be made to match.
     func prepare(_ login: Login) throws(Failure) -> Notes {
-        let model = try connection.definition(of: current)
-        let notes = try methodNotes(model) + goneNotes()
+        let template = try connection.definition(of: current)
+        let notes = try methodNotes(template) + staleGrantNotes()
         if !otherExisted {
-            try compare().checkPossible()
-            try connection.identify("CREATE USER \(other)", by: login.password, methods: model.methods, model.attribute)
+            try compare().checkCanAlign()
+            try connection.runWithPassword("CREATE USER \(other)", by: login.password, methods: template.methods, template.attribute)
         }
         let more = try align()
-        if otherExisted { try setPassword(of: login, methods: model.methods) }
+        if otherExisted { try setPassword(of: login, methods: template.methods) }
         return more + notes
     }
 
-    /// Alters nothing about the current user, and grants each user what it has: for that the server asks for the same rights as for the real thing.
-    func rehearse() throws(Failure) -> Notes {
+    /// Tests the administrator's privileges with no-op statements: an empty ALTER USER, and grants that each user
+    /// already has. The server requires the same privileges for these as for a real rotation.
+    func dryRun() throws(Failure) -> Notes {
         let notes = try methodNotes(connection.definition(of: current))
         try connection.run("ALTER USER \(current)")
         let comparison = try compare()
-        try comparison.checkPossible()
+        try comparison.checkCanAlign()
         for (differences, user, holder) in [(comparison.missing, names.current, current), (comparison.extra, names.other, other)] {
-            // A global grant that is given again would lift the exceptions to it.
-            let hasExceptions = try traits(of: user).contains { $0.subject.hasPrefix("REVOKE") }
+            // Repeating a global grant would remove its partial revokes.
+            let hasPartialRevokes = try traits(of: user).contains { $0.subject.hasPrefix("REVOKE") }
             for trait in differences {
-                guard let give = trait.give, give.front != "ALTER USER", !hasExceptions || trait.isOnObject else { continue }
+                guard let addition = trait.add, addition.prefix != "ALTER USER", !hasPartialRevokes || trait.isOnObject else { continue }
                 do throws(Failure) {
-                    try connection.run(give.statement(for: holder))
+                    try connection.run(addition.statement(for: holder))
                 } catch {
-                    throw error.about(trait)
+                    throw error.annotated(trait)
                 }
             }
         }
-        return try comparison.notes + notes + goneNotes()
+        return try comparison.notes + notes + staleGrantNotes()
     }
 
-    func compare() throws(Failure) -> Comparison {
+    func compare() throws(Failure) -> UserComparison {
         var comparison = try compareAll()
-        comparison.missing = try sift(comparison.missing, of: current).live
-        if names.otherIsOriginal { comparison.extra = try sift(comparison.extra, of: other).live }
+        comparison.missing = try partitionStale(comparison.missing, of: current).live
+        if names.otherIsOriginal { comparison.extra = try partitionStale(comparison.extra, of: other).live }
         return comparison
     }
 
-    func apply(_ change: Trait.Change) throws(Failure) {
-        // From an interval straight to the default, MySQL 8.4 changes its table but not the account in its memory.
-        if change.back == "PASSWORD EXPIRE DEFAULT" { try connection.run("ALTER USER \(other) PASSWORD EXPIRE NEVER") }
-        // One REVOKE can take along what the next one names.
+    func apply(_ change: AccountTrait.Change) throws(Failure) {
+        // When going straight from an interval to the default, MySQL 8.4 updates its table but not its in-memory
+        // account.
+        if change.suffix == "PASSWORD EXPIRE DEFAULT" { try connection.run("ALTER USER \(other) PASSWORD EXPIRE NEVER") }
+        // One REVOKE can also remove the privilege that the next one names.
         let alreadyRevoked = [ER_NONEXISTING_GRANT, ER_NONEXISTING_TABLE_GRANT, ER_NONEXISTING_PROC_GRANT, ER_CANNOT_REVOKE_ROLE]
-        _ = try connection.rows(change.statement(for: other), unless: change.front.hasPrefix("REVOKE") ? alreadyRevoked : [])
+        _ = try connection.rows(change.statement(for: other), unless: change.prefix.hasPrefix("REVOKE") ? alreadyRevoked : [])
     }
 
     // MARK: Reading
 
-    private func compareAll() throws(Failure) -> Comparison {
-        Comparison(names, current: try traits(of: names.current), other: try traits(of: names.other))
+    private func compareAll() throws(Failure) -> UserComparison {
+        UserComparison(names, current: try traits(of: names.current), other: try traits(of: names.other))
     }
 
-    /// None for an account that does not exist. Roles come before the option that makes them the default.
-    private func traits(of user: String) throws(Failure) -> [Trait] {
-        let account = connection.account(user, at: hosts)
+    /// Returns no traits if the account does not exist. Roles precede the option that makes them the default.
+    private func traits(of user: String) throws(Failure) -> [AccountTrait] {
+        let account = connection.account(user, at: hostPattern)
         guard let grants = try connection.rows("SHOW GRANTS FOR \(account)", unless: [ER_NONEXISTING_GRANT]) else { return [] }
         return try grants.compactMap { Grant($0[0]) }.flatMap(\.traits) + connection.definition(of: account).traits + hiddenLifetime(of: user)
     }
 
-    /// While a password is marked as expired, MySQL's SHOW CREATE USER leaves out how long the account's passwords last.
-    private func hiddenLifetime(of user: String) throws(Failure) -> [Trait] {
+    /// Reads the password lifetime, which MySQL's SHOW CREATE USER omits while the password is marked as expired.
+    private func hiddenLifetime(of user: String) throws(Failure) -> [AccountTrait] {
         guard !connection.isMariaDB else { return [] }
         let query = """
-            SELECT password_lifetime FROM mysql.user WHERE user = \(connection.literal(user)) AND host = \(connection.literal(hosts))
+            SELECT password_lifetime FROM mysql.user WHERE user = \(connection.literal(user)) AND host = \(connection.literal(hostPattern))
                 AND password_expired = 'Y' AND password_lifetime IS NOT NULL
             """
         return try connection.run(query).map { days in
@@ -104,66 +109,70 @@ struct MySQLPair: UserPair {
         }
     }
 
-    private func sift(_ traits: [Trait], of holder: String) throws(Failure) -> (live: [Trait], gone: [Trait]) {
-        var (live, gone): ([Trait], [Trait]) = ([], [])
+    private func partitionStale(_ traits: [AccountTrait], of holder: String) throws(Failure) -> (live: [AccountTrait], gone: [AccountTrait]) {
+        var (live, gone): ([AccountTrait], [AccountTrait]) = ([], [])
         for trait in traits {
-            if try isGone(trait, of: holder) { gone.append(trait) } else { live.append(trait) }
+            if try isStale(trait, of: holder) { gone.append(trait) } else { live.append(trait) }
         }
         return (live, gone)
     }
 
-    /// Asks by granting it again to the account that has it. Another refusal comes again, and is told, when the grant is really needed.
-    private func isGone(_ trait: Trait, of holder: String) throws(Failure) -> Bool {
-        guard trait.isOnObject, let give = trait.give else { return false }
+    /// Tests whether a grant's object was dropped, by repeating the grant to the account that has it. Other refusals
+    /// are ignored here; they recur and are reported when the grant is actually needed.
+    private func isStale(_ trait: AccountTrait, of holder: String) throws(Failure) -> Bool {
+        guard trait.isOnObject, let addition = trait.add else { return false }
         do throws(Failure) {
-            return try connection.rows(give.statement(for: holder), unless: Self.objectIsGone) == nil
+            return try connection.rows(addition.statement(for: holder), unless: Self.missingObjectCodes) == nil
         } catch {
             guard error.stage == .rights else { throw error }
             return false
         }
     }
 
-    private func goneNotes() throws(Failure) -> Notes {
-        let gone = try sift(compareAll().missing, of: current).gone
-        return gone.isEmpty ? [] : ["'\(names.other)' does not get grants on what no longer exists: \(gone.inWords)"]
+    private func staleGrantNotes() throws(Failure) -> Notes {
+        let gone = try partitionStale(compareAll().missing, of: current).gone
+        return gone.isEmpty ? [] : ["'\(names.other)' does not get grants on what no longer exists: \(gone.summary)"]
     }
 
-    /// Methods are copied with the password, in one statement. Here they are only compared, by the rules for all traits.
-    private func methodNotes(_ model: AccountDefinition) throws(Failure) -> Notes {
-        func traits(_ definition: AccountDefinition) -> [Trait] {
+    /// Compares authentication methods by the same rules as other traits. They are copied later, in the statement that
+    /// sets the password.
+    private func methodNotes(_ template: AccountDefinition) throws(Failure) -> Notes {
+        func traits(_ definition: AccountDefinition) -> [AccountTrait] {
             let plugins = definition.methods.filter(\.storesPassword).map(\.plugin).joined(separator: " OR ")
             return definition.methods.filter { !$0.storesPassword }.map { .option("the login method \($0.plugin)", $0.clause, default: "") }
                 + (plugins.isEmpty ? [] : [.option("the password plugin", plugins, default: "")])
         }
         guard otherExisted else { return [] }
-        let comparison = Comparison(names, current: traits(model), other: traits(try connection.definition(of: other)))
-        try comparison.checkPossible()
+        let comparison = UserComparison(names, current: traits(template), other: traits(try connection.definition(of: other)))
+        try comparison.checkCanAlign()
         return comparison.notes
     }
 
     // MARK: The password
 
-    private func setPassword(of login: Login, methods: [AccountDefinition.Method]) throws(Failure) {
+    private func setPassword(of login: Login, methods: [AccountDefinition.AuthenticationMethod]) throws(Failure) {
         do throws(Failure) {
-            try connection.identify("ALTER USER \(other)", by: login.password, methods: methods)
+            try connection.runWithPassword("ALTER USER \(other)", by: login.password, methods: methods)
         } catch {
-            // A server that forbids reuse does not take the password again that an earlier try has set. Only then is a login likely to work.
-            guard error.stage == .rights, try forbidsReuse(), (try? MySQLSession.open(login, as: "AWSPENDING")) != nil else { throw error }
+            // A server that forbids password reuse rejects the password if an earlier attempt has already set it. Try a
+            // login only in that case, where it is likely to succeed.
+            guard error.stage == .rights, try isPasswordReuseError(), (try? MySQLSession.open(login, as: "AWSPENDING")) != nil else { throw error }
         }
-        // Clients with the old password may have run into the limit of failed logins. An account that a person has locked does not come here.
+        // Clients with the old password may have triggered the failed-login lock. A manually locked account never
+        // reaches this point.
         try connection.run("ALTER USER \(other) ACCOUNT UNLOCK")
-        // Before 8.0.14 MySQL knows neither the statement nor a second password.
+        // MySQL before 8.0.14 has neither this statement nor dual passwords.
         if !connection.isMariaDB { _ = try connection.rows("ALTER USER \(other) DISCARD OLD PASSWORD", unless: [ER_PARSE_ERROR]) }
     }
 
-    /// To be asked right after the refusal.
-    private func forbidsReuse() throws(Failure) -> Bool {
-        guard connection.isMariaDB else { return connection.lastCode == Self.contradictsPasswordHistory }
+    /// Whether the last statement failed because of a password reuse policy. Call it immediately after the failure.
+    private func isPasswordReuseError() throws(Failure) -> Bool {
+        guard connection.isMariaDB else { return connection.lastErrorCode == Self.passwordHistoryErrorCode }
         return try connection.rows("SHOW WARNINGS").contains { $0.last?.contains("password_reuse_check") == true }
     }
 }
 
-extension Trait {
-    /// Whether it is a privilege on a table, a column or a routine.
-    fileprivate var isOnObject: Bool { give?.front.hasSuffix("` TO") == true && give?.front.contains("`.`") == true }
+extension AccountTrait {
+    /// Whether the trait is a privilege on a table, a column or a routine.
+    fileprivate var isOnObject: Bool { add?.prefix.hasSuffix("` TO") == true && add?.prefix.contains("`.`") == true }
 }

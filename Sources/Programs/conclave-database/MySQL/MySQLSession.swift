@@ -1,5 +1,6 @@
-/// One user in MySQL or MariaDB. Neither has transactions for accounts, so every statement is one that may be repeated.
-struct MySQLSession: Session {
+/// A user's session in MySQL or MariaDB. Neither has transactions for account changes, so every statement is safe to
+/// repeat.
+struct MySQLSession: DatabaseSession {
     private let connection: MySQLConnection
     private let login: Login
 
@@ -11,47 +12,48 @@ struct MySQLSession: Session {
     var isEncrypted: Bool { connection.isEncrypted }
     var isPasswordExpired: Bool { connection.isPasswordExpired }
 
-    /// With an expired password the server does not tell the account. Then it is confirmed once the password is replaced.
+    /// The server does not reveal the account while the password is expired; in that case it is confirmed after the
+    /// password is replaced.
     func confirmLogin() throws(Failure) {
         if !connection.isPasswordExpired { _ = try ownAccount() }
     }
 
     func setOwnPassword(_ password: String) throws(Failure) {
         guard connection.isPasswordExpired else { return try ownAccount().setPassword(password) }
-        try OwnAccount.replaceExpiredPassword(of: login, by: password, connection)
-        try ownAccount().completePassword(password)
+        try SingleUserAccount.replaceExpiredPassword(of: login, by: password, connection)
+        try ownAccount().setRemainingPasswords(password)
     }
 
-    func checkNoNamesake(has oldPassword: String) throws(Failure) {
-        if !connection.isPasswordExpired { try ownAccount().checkNoNamesake(has: oldPassword) }
+    func checkNoSameNameAccount(has oldPassword: String) throws(Failure) {
+        if !connection.isPasswordExpired { try ownAccount().checkNoSameNameAccount(has: oldPassword) }
     }
 
     func retireOldPassword() throws(Failure) -> Notes { try ownAccount().retireOldPassword() }
 
-    func rehearseOwnPassword() throws(Failure) -> Notes {
-        guard connection.isPasswordExpired else { return try ownAccount().rehearse() }
+    func dryRunSetOwnPassword() throws(Failure) -> Notes {
+        guard connection.isPasswordExpired else { return try ownAccount().dryRun() }
         return ["the password has expired, so the account's definition cannot be read; a rotation sets a new password"]
     }
 
     func prepare(_ other: Login, like model: Self) throws(Failure) -> Notes { try pair(of: model, and: other.user).prepare(other) }
 
-    func rehearsePreparing(_ other: String, like model: Self) throws(Failure) -> Notes { try pair(of: model, and: other).rehearse() }
+    func dryRunPrepare(_ other: String, like model: Self) throws(Failure) -> Notes { try pair(of: model, and: other).dryRun() }
 
     private func pair(of model: Self, and other: String) throws(Failure) -> MySQLPair {
         try checkNotExpired()
-        return try MySQLPair(connection, current: model.login.user, other: other, hosts: model.ownAccount().hosts)
+        return try MySQLPair(connection, current: model.login.user, other: other, hostPattern: model.ownAccount().hostPattern)
     }
 
     /// The account that the server chose for the login.
-    private func ownAccount() throws(Failure) -> OwnAccount {
+    private func ownAccount() throws(Failure) -> SingleUserAccount {
         try checkNotExpired()
         let account = try connection.run("SELECT CURRENT_USER()").joined().utf8
         let at = account.lastIndex(of: UInt8(ascii: "@")) ?? account.endIndex
         let (user, hosts) = (String(decoding: account[..<at], as: UTF8.self), String(decoding: account[at...].dropFirst(), as: UTF8.self))
-        guard login.isOf(user) else {
+        guard login.hasUser(user) else {
             throw Failure(.login, "the server takes '\(login.user)' for another account, \(connection.account(user, at: hosts))")
         }
-        return OwnAccount(connection: connection, login: login, hosts: hosts)
+        return SingleUserAccount(connection: connection, login: login, hostPattern: hosts)
     }
 
     private func checkNotExpired() throws(Failure) {

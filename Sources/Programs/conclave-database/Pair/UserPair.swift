@@ -1,44 +1,45 @@
-/// The two alternating users, as an administrator's session reads and changes them.
+/// The two alternating users, read and modified through an administrator's session.
 protocol UserPair {
     /// Reads both accounts.
-    func compare() throws(Failure) -> Comparison
+    func compare() throws(Failure) -> UserComparison
 
     /// Runs the statement for the other user.
-    func apply(_ change: Trait.Change) throws(Failure)
+    func apply(_ change: AccountTrait.Change) throws(Failure)
 }
 
 extension UserPair {
-    /// One statement can undo another: a REVOKE on a table takes the privileges on its columns along. So the accounts are read again.
+    /// The accounts are compared again after each pass, since one statement can undo another: a REVOKE on a table also
+    /// revokes the privileges on its columns.
     private static var passesMax: Int { 4 }
 
-    /// Makes the other user like the current one, or fails and names the difference. Returns notes.
+    /// Makes the other user match the current one, or fails and names the difference. Returns notes for the operator.
     func align() throws(Failure) -> [String] {
         var comparison = try compare()
-        try comparison.checkPossible()
+        try comparison.checkCanAlign()
         let notes = comparison.notes
-        for _ in 0..<Self.passesMax where !comparison.isAlike {
+        for _ in 0..<Self.passesMax where !comparison.isMatching {
             if comparison.extra.isEmpty {
-                for trait in comparison.missing { try apply(trait.give, about: trait) }
+                for trait in comparison.missing { try apply(trait.add, about: trait) }
             } else {
                 for trait in comparison.extra { try apply(trait.remove, about: trait) }
             }
             comparison = try compare()
         }
-        try comparison.checkAlike()
+        try comparison.checkMatching()
         return notes
     }
 
-    private func apply(_ change: Trait.Change?, about trait: Trait) throws(Failure) {
+    private func apply(_ change: AccountTrait.Change?, about trait: AccountTrait) throws(Failure) {
         guard let change else { return }
         do throws(Failure) {
             try apply(change)
         } catch {
-            throw error.about(trait)
+            throw error.annotated(trait)
         }
     }
 }
 
 extension Failure {
-    /// A refusal of the server, with the difference that it leaves.
-    func about(_ trait: Trait) -> Failure { stage == .rights ? Failure(.rights, "the two users differ in \(trait.subject), and \(reason)") : self }
+    /// Adds the trait that still differs to a refusal from the server.
+    func annotated(_ trait: AccountTrait) -> Failure { stage == .rights ? Failure(.rights, "the two users differ in \(trait.subject), and \(reason)") : self }
 }

@@ -1,7 +1,7 @@
-/// Reading the catalog. By default every user may read it, but for pg_hba.conf.
+/// Catalog queries. By default every user may read the catalog, except for the pg_hba.conf rules.
 extension PostgreSQLConnection {
-    /// Nil if there is none of that name.
-    func role(_ name: String) throws(Failure) -> Role? {
+    /// Returns nil if no such role exists.
+    func role(_ name: String) throws(Failure) -> PostgreSQLRole? {
         let rows = try run(
             """
             SELECT oid, rolsuper, rolcreatedb, rolcreaterole, rolbypassrls, rolcanlogin, rolreplication, nullif(rolconnlimit, -1),
@@ -14,14 +14,14 @@ extension PostgreSQLConnection {
             SELECT unnest(setconfig), datname FROM pg_db_role_setting LEFT JOIN pg_database d ON d.oid = setdatabase
             WHERE setrole = \(row[0].asLiteral)
             """)
-        return Role(
+        return PostgreSQLRole(
             name: name, attributes: zip(["SUPERUSER", "CREATEDB", "CREATEROLE", "BYPASSRLS"], row[1...4]).filter { $1 == "t" }.map(\.0),
-            mayLogIn: row[5] == "t", mayReplicate: row[6] == "t", connectionLimit: Int(row[7]), validUntil: row[8].isEmpty ? nil : row[8],
+            canLogIn: row[5] == "t", canReplicate: row[6] == "t", connectionLimit: Int(row[7]), validUntil: row[8].isEmpty ? nil : row[8],
             isExpired: row[9] == "t", settings: settings.map { RoleSetting($0[0], in: $0[1]) }, memberships: try memberships(of: row[0]))
     }
 
-    /// From release 16 on, a membership has two more options, and a row for each grantor.
-    private func memberships(of oid: String) throws(Failure) -> [Role.Membership] {
+    /// Since PostgreSQL 16, a membership has two more options, and one row per grantor.
+    private func memberships(of oid: String) throws(Failure) -> [PostgreSQLRole.Membership] {
         try run(
             """
             SELECT rolname, bool_or(admin_option), bool_or((to_jsonb(m) ->> 'inherit_option')::bool), bool_or((to_jsonb(m) ->> 'set_option')::bool)
@@ -30,12 +30,13 @@ extension PostgreSQLConnection {
         ).map { row in
             let newer = zip(["INHERIT", "SET"], row[2...]).filter { !$1.isEmpty }.map { "\($0) \($1 == "t")" }
             let options = (row[1] == "t" ? ["ADMIN OPTION"] : []) + newer
-            return Role.Membership(role: row[0], options: options.joined(separator: ", "), allowsSetRole: row[3] != "f")
+            return PostgreSQLRole.Membership(role: row[0], options: options.joined(separator: ", "), allowsSetRole: row[3] != "f")
         }
     }
 
-    /// The lines of pg_hba.conf that name one of two users, where no line says the same of the other. None unless this session may read the rules.
-    func rulesForOneOf(_ first: String, _ second: String) throws(Failure) -> [String] {
+    /// Returns the line numbers of pg_hba.conf rules that name one of the two users and have no equivalent for the
+    /// other. Empty if this session may not read the rules.
+    func asymmetricHBALines(_ first: String, _ second: String) throws(Failure) -> [String] {
         let rights = "has_table_privilege('pg_hba_file_rules', 'SELECT') AND has_function_privilege('pg_hba_file_rules()', 'EXECUTE')"
         guard try run("SELECT \(rights)") == [["t"]] else { return [] }
         return try run(
@@ -46,8 +47,9 @@ extension PostgreSQLConnection {
         ).map { $0[0] }
     }
 
-    /// The objects of all databases that `clone` owns. With `orIsNamedIn`, also those whose privileges or policies name it, but not `original`.
-    func objects(of clone: String, beyond original: String, orIsNamedIn: Bool) throws(Failure) -> [String] {
+    /// Returns the objects, in all databases, that `clone` owns. With `includingGrants`, also returns those whose
+    /// privileges or policies name `clone` but not `original`.
+    func objects(of clone: String, beyond original: String, includingGrants: Bool) throws(Failure) -> [String] {
         func oid(_ role: String) -> String { "(SELECT oid FROM pg_roles WHERE rolname = \(role.asLiteral))" }
         return try run(
             """
@@ -56,7 +58,7 @@ extension PostgreSQLConnection {
             FROM pg_shdepend s LEFT JOIN pg_database d ON d.oid = dbid
             WHERE refclassid = 'pg_authid'::regclass AND refobjid = \(oid(clone))
                 AND classid NOT IN ('pg_default_acl'::regclass, 'pg_user_mapping'::regclass, 'pg_auth_members'::regclass)
-                AND (deptype = 'o' OR \(orIsNamedIn) AND (dbid, classid, objid, objsubid) NOT IN (
+                AND (deptype = 'o' OR \(includingGrants) AND (dbid, classid, objid, objsubid) NOT IN (
                     SELECT dbid, classid, objid, objsubid FROM pg_shdepend WHERE refobjid = \(oid(original))))
             ORDER BY 1
             """

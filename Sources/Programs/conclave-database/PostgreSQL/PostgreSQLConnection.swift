@@ -1,7 +1,8 @@
 import CPostgreSQL
 import Glibc
 
-/// A connection of libpq's. It uses the calls that do not block: they tell how far a login came, and let every wait have an end.
+/// A libpq connection. It uses the non-blocking API, which reveals how far a login got and allows a timeout on every
+/// wait.
 final class PostgreSQLConnection {
     private let handle: OpaquePointer
 
@@ -13,13 +14,13 @@ final class PostgreSQLConnection {
         ]
         let (keys, values) = (settings.map { strdup($0.key) } + [nil], settings.map { strdup($0.value) } + [nil])
         defer { for text in keys + values { free(text) } }
-        // 0: the database's name is a name, never further settings.
+        // expand_dbname is 0, so the database name is never parsed as a connection string.
         guard let handle = PQconnectStartParams(keys.map { UnsafePointer($0) }, values.map { UnsafePointer($0) }, 0) else {
             throw Failure(.connection, "out of memory")
         }
         self.handle = handle
         PQsetNoticeProcessor(handle, { _, _ in }, nil)
-        // For the SQLSTATE of a refused login, which is the same in every language.
+        // Verbose errors include the SQLSTATE of a refused login, which does not depend on the server's language.
         PQsetErrorVerbosity(handle, PQERRORS_VERBOSE)
         try connect()
         PQsetErrorVerbosity(handle, PQERRORS_DEFAULT)
@@ -28,16 +29,16 @@ final class PostgreSQLConnection {
     deinit { PQfinish(handle) }
 
     var isEncrypted: Bool { PQsslInUse(handle) == 1 }
-    /// The server's process, unless a pooler has made the number up.
-    var announcedProcess: Int32 { PQbackendPID(handle) }
+    /// The backend process ID announced at login. A connection pooler may invent it.
+    var backendPID: Int32 { PQbackendPID(handle) }
 
-    /// Runs statements, up to the first that fails. Returns the rows of the last one, with empty text for NULL.
+    /// Runs statements until one fails. Returns the rows of the last one; NULL becomes an empty string.
     @discardableResult
     func run(_ statements: String) throws(Failure) -> [[String]] {
         guard PQsendQuery(handle, statements) == 1 else { throw Failure(.connection, lastError) }
-        let deadline = ContinuousClock.now + .seconds(patienceSeconds)
+        let deadline = ContinuousClock.now + .seconds(serverTimeoutSeconds)
         var rows: [[String]] = []
-        // Thrown when the server is ready again, so that the connection stays usable.
+        // The error is thrown only after all results are drained, so that the connection stays usable.
         var refusal: Failure?
         while true {
             while PQisBusy(handle) == 1 {
@@ -50,7 +51,7 @@ final class PostgreSQLConnection {
             }
             defer { PQclear(result) }
             guard PQresultStatus(result) != PGRES_FATAL_ERROR else {
-                // The primary message alone: the rest quotes the statement.
+                // Use only the primary message, since the other fields quote the statement.
                 guard let message = PQresultErrorField(result, Int32(UInt8(ascii: "M"))) else { throw Failure(.connection, lastError) }
                 refusal = Failure(.rights, "the server refuses '\(String(cString: PQuser(handle)))': \(String(cString: message))")
                 continue
@@ -59,7 +60,7 @@ final class PostgreSQLConnection {
         }
     }
 
-    /// What the server stores of a password. Made here, so that no statement holds the password.
+    /// Computes the password verifier on the client, so that no statement contains the plaintext password.
     func verifier(of password: String, for user: String, asMD5: Bool) throws(Failure) -> String {
         guard let text = PQencryptPasswordConn(handle, password, user, asMD5 ? "md5" : "scram-sha-256") else { throw Failure(.secret, lastError) }
         defer { PQfreemem(text) }
@@ -75,19 +76,20 @@ final class PostgreSQLConnection {
     }
 
     private func connect() throws(Failure) {
-        let deadline = ContinuousClock.now + .seconds(patienceSeconds)
+        let deadline = ContinuousClock.now + .seconds(serverTimeoutSeconds)
         var stage = Failure.Stage.network
         var next = PGRES_POLLING_WRITING
         while next != PGRES_POLLING_OK {
             switch PQstatus(handle) {
             case CONNECTION_BAD:
-                // Who hangs up has not refused the password. These are libpq's words, which no locale changes here.
+                // A dropped connection is not a rejected password. These messages come from libpq, which is not
+                // localized here.
                 let hungUp = ["closed the connection", "could not receive", "SSL SYSCALL", "expected authentication"].contains {
                     lastError.contains($0)
                 }
                 var failure = Failure(hungUp ? .connection : stage, lastError)
-                // Poolers and Redshift have other codes for it.
-                failure.isAboutPassword = failure.stage == .login && ["28P01", "authentication failed"].contains { lastError.contains($0) }
+                // Poolers and Redshift use other codes for a wrong password, so match the text too.
+                failure.isWrongPassword = failure.stage == .login && ["28P01", "authentication failed"].contains { lastError.contains($0) }
                 throw failure
             case CONNECTION_STARTED, CONNECTION_NEEDED: break
             case CONNECTION_AWAITING_RESPONSE, CONNECTION_AUTH_OK: stage = .login
@@ -101,10 +103,10 @@ final class PostgreSQLConnection {
     private func wait(for event: Int32, until deadline: ContinuousClock.Instant, in stage: Failure.Stage) throws(Failure) {
         var socket = pollfd(fd: PQsocket(handle), events: Int16(event), revents: 0)
         let left = Int32((deadline - .now) / .milliseconds(1))
-        guard left > 0, poll(&socket, 1, left) > 0 else { throw Failure(stage, "no answer within \(patienceSeconds) seconds") }
+        guard left > 0, poll(&socket, 1, left) > 0 else { throw Failure(stage, "no answer within \(serverTimeoutSeconds) seconds") }
     }
 
-    /// Without the address that libpq puts in front, and the line of the server's source.
+    /// The last error message, without libpq's address prefix and the server's source location.
     private var lastError: String {
         let text = String(cString: PQerrorMessage(handle)).split(separator: "\n").filter { !$0.hasPrefix("LOCATION:") }.joined(separator: "\n")
         guard text.hasPrefix("connection to server"), let front = text.firstRange(of: " failed: ") else { return text }

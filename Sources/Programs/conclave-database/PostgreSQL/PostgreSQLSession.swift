@@ -1,5 +1,6 @@
-/// Passwords and roles in PostgreSQL. Each change is one transaction, and a rehearsal is the same one, rolled back.
-struct PostgreSQLSession: Session {
+/// Manages passwords and roles in PostgreSQL. Each change is one transaction; a dry run is the same transaction, rolled
+/// back.
+struct PostgreSQLSession: DatabaseSession {
     private let connection: PostgreSQLConnection
     private let login: Login
 
@@ -14,21 +15,22 @@ struct PostgreSQLSession: Session {
     func confirmLogin() throws(Failure) { try connection.confirmPassword(of: login.user) }
 
     func setOwnPassword(_ password: String) throws(Failure) {
-        try commitOwn(password)
+        try commitOwnPassword(password)
         guard try isBehindPooler() else { return }
-        // A pooler with its own list of passwords refuses the new one, while the database now refuses the old one. This session can still undo that.
+        // A pooler with its own password list would reject the new password, while the database now rejects the old
+        // one. Test a login while this session can still revert the change.
         var renewed = login
         renewed.password = password
         do throws(Failure) {
             _ = try Self.open(renewed, as: "the new password")
         } catch {
-            guard error.isAboutPassword else { throw error }
-            try commitOwn(login.password)
+            guard error.isWrongPassword else { throw error }
+            try commitOwnPassword(login.password)
             throw Failure(.login, "a pooler refuses the new password, so the old one is set again. \(Self.poolerAdvice)")
         }
     }
 
-    /// A role has one password.
+    /// A role has only one password, so this only collects notes.
     func retireOldPassword() throws(Failure) -> Notes {
         try begin()
         let notes: Notes
@@ -43,9 +45,9 @@ struct PostgreSQLSession: Session {
         return notes
     }
 
-    func rehearseOwnPassword() throws(Failure) -> Notes {
+    func dryRunSetOwnPassword() throws(Failure) -> Notes {
         try begin()
-        try set(Self.rehearsed, for: login.user, asMD5: login.wantsMD5)
+        try set(Self.dryRunPassword, for: login.user, asMD5: login.wantsMD5)
         try connection.run("ROLLBACK")
         return try retireOldPassword() + poolerNotes()
     }
@@ -53,51 +55,54 @@ struct PostgreSQLSession: Session {
     func prepare(_ other: Login, like model: Self) throws(Failure) -> Notes {
         try Self.checkLength(of: other.user)
         try begin()
-        let notes = try PostgreSQLPair(connection, current: model.login.user, other: other.user).prepare(isRehearsal: false)
+        let notes = try PostgreSQLPair(connection, current: model.login.user, other: other.user).prepare(isDryRun: false)
         try set(other.password, for: other.user, asMD5: other.wantsMD5)
-        let more = try passwordNotes(for: other) + ruleNotes(model.login.user, other.user)
+        let more = try passwordNotes(for: other) + hbaNotes(model.login.user, other.user)
         try connection.run("COMMIT")
         return notes + more
     }
 
-    func rehearsePreparing(_ other: String, like model: Self) throws(Failure) -> Notes {
+    func dryRunPrepare(_ other: String, like model: Self) throws(Failure) -> Notes {
         try Self.checkLength(of: other)
         try begin()
-        let notes = try PostgreSQLPair(connection, current: model.login.user, other: other).prepare(isRehearsal: true)
-        // The rotation after the next one needs the second.
-        for user in [other, model.login.user] { try set(Self.rehearsed, for: user, asMD5: model.login.wantsMD5) }
-        let more = try passwordNotes(for: model.login) + ruleNotes(model.login.user, other)
+        let notes = try PostgreSQLPair(connection, current: model.login.user, other: other).prepare(isDryRun: true)
+        // Also test the current user, whose password the following rotation must set.
+        for user in [other, model.login.user] { try set(Self.dryRunPassword, for: user, asMD5: model.login.wantsMD5) }
+        let more = try passwordNotes(for: model.login) + hbaNotes(model.login.user, other)
         try connection.run("ROLLBACK")
         return try notes + more + poolerNotes()
     }
 
-    static var rehearsed: String { String(UInt128.random(in: .min ... .max), radix: 36) }
+    /// A random throwaway password for dry runs.
+    static var dryRunPassword: String { String(UInt128.random(in: .min ... .max), radix: 36) }
 
-    /// The server would cut a longer name short, perhaps to that of another user.
+    /// The server would silently truncate a longer name, possibly to another user's name.
     private static func checkLength(of user: String) throws(Failure) {
         guard user.utf8.count <= 63 else { throw Failure(.secret, "the name '\(user)' is longer than the 63 bytes that PostgreSQL keeps") }
     }
 
-    /// Whatever defaults the user or the database's owner has set: no function of theirs runs, a commit survives a crash, a connection that is cut
-    /// off holds no lock against the next try, and a time is read as it was written.
+    /// Begins a transaction that overrides defaults set by the user or the database owner. This ensures that none of
+    /// their functions run, a commit survives a crash, a dropped connection holds no lock against a retry, and
+    /// timestamps round-trip unchanged.
     private func begin() throws(Failure) {
         try connection.run(
             """
             BEGIN READ WRITE; SET LOCAL ROLE NONE; SET LOCAL search_path = pg_catalog, pg_temp; SET LOCAL DateStyle = ISO; SET LOCAL TimeZone = UTC;
-            SET LOCAL statement_timeout = '\(patienceSeconds)s'; SET LOCAL idle_in_transaction_session_timeout = '\(patienceSeconds)s';
+            SET LOCAL statement_timeout = '\(serverTimeoutSeconds)s'; SET LOCAL idle_in_transaction_session_timeout = '\(serverTimeoutSeconds)s';
             SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'
             """)
     }
 
     // MARK: Passwords
 
-    private func commitOwn(_ password: String) throws(Failure) {
+    private func commitOwnPassword(_ password: String) throws(Failure) {
         try begin()
         try set(password, for: login.user, asMD5: login.wantsMD5)
         try connection.run("COMMIT")
     }
 
-    /// SCRAM, whatever the server's `password_encryption` says: every password method of pg_hba.conf can use that, but not all an MD5 hash.
+    /// Uses SCRAM unless the secret asks for MD5, regardless of the server's `password_encryption`: every password
+    /// method in pg_hba.conf supports SCRAM, but not all support MD5.
     private func set(_ password: String, for user: String, asMD5: Bool) throws(Failure) {
         try connection.run("ALTER ROLE \(user.asIdentifier) PASSWORD \(connection.verifier(of: password, for: user, asMD5: asMD5).asLiteral)")
     }
@@ -113,10 +118,10 @@ struct PostgreSQLSession: Session {
         return notes
     }
 
-    /// Only a note: a later line may let the other user in just as well.
-    private func ruleNotes(_ current: String, _ other: String) throws(Failure) -> Notes {
-        let lines = try connection.rulesForOneOf(current, other)
-        return lines.isEmpty ? [] : ["pg_hba.conf names only one of '\(current)' and '\(other)' in line \(lines.inWords)"]
+    /// Asymmetric pg_hba.conf rules only produce a note, since a later line may admit the other user too.
+    private func hbaNotes(_ current: String, _ other: String) throws(Failure) -> Notes {
+        let lines = try connection.asymmetricHBALines(current, other)
+        return lines.isEmpty ? [] : ["pg_hba.conf names only one of '\(current)' and '\(other)' in line \(lines.summary)"]
     }
 
     // MARK: Poolers
@@ -124,7 +129,7 @@ struct PostgreSQLSession: Session {
     private static let poolerAdvice = "The pooler must ask the database for passwords (PgBouncer: auth_query, and the user not in auth_file)"
 
     private func isBehindPooler() throws(Failure) -> Bool {
-        try connection.run("SELECT pg_catalog.pg_backend_pid()") != [[String(connection.announcedProcess)]]
+        try connection.run("SELECT pg_catalog.pg_backend_pid()") != [[String(connection.backendPID)]]
     }
 
     private func poolerNotes() throws(Failure) -> Notes { try isBehindPooler() ? ["a pooler answers. \(Self.poolerAdvice)"] : [] }

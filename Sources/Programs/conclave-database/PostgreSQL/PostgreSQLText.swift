@@ -1,15 +1,16 @@
-/// PostgreSQL's quoting, which is also Redshift's. By scalars, since a quote and a combining mark after it are one `Character`.
+/// Quoting for PostgreSQL and Redshift. Works on Unicode scalars, since a quote followed by a combining mark is a
+/// single `Character`.
 extension String {
     var asIdentifier: String { "\"\(doubling("\""))\"" }
 
-    /// Means the same whatever `standard_conforming_strings` says.
+    /// A string literal that means the same under either value of `standard_conforming_strings`.
     var asLiteral: String { (unicodeScalars.contains("\\") ? "E" : "") + "'\(doubling("'\\"))'" }
 
     private func doubling(_ special: String) -> String {
         String(String.UnicodeScalarView(unicodeScalars.flatMap { special.unicodeScalars.contains($0) ? [$0, $0] : [$0] }))
     }
 
-    /// The elements of an array as the server writes it: `{a,"b \"c\""}`.
+    /// Parses the server's text form of an array, such as `{a,"b \"c\""}`.
     var arrayElements: [String] {
         var elements = [""]
         var (isQuoted, isEscaped) = (false, false)
@@ -26,7 +27,8 @@ extension String {
         return elements == [""] ? [] : elements
     }
 
-    /// The parts between separators, where a part may be in double quotes: `"$user", public`. Spaces outside of quotes are dropped.
+    /// Splits a list whose parts may be double-quoted, such as `"$user", public`. Drops unquoted spaces; `folding`
+    /// lowercases unquoted ASCII.
     func names(separatedBy separators: String, folding: Bool = false) -> [String] {
         var names = [""]
         var isQuoted = false
@@ -35,7 +37,7 @@ extension String {
             defer { last = scalar }
             switch scalar {
             case "\"":
-                // A doubled quote closes and opens again.
+                // A doubled quote stands for one literal quote.
                 if !isQuoted, last == "\"" { names[names.count - 1].unicodeScalars.append(scalar) }
                 isQuoted.toggle()
             case _ where isQuoted: names[names.count - 1].unicodeScalars.append(scalar)

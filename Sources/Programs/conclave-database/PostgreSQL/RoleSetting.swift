@@ -1,11 +1,12 @@
-/// What `ALTER ROLE ... SET` has stored.
+/// A setting stored by `ALTER ROLE ... SET`.
 struct RoleSetting {
-    /// Their elements are quoted one by one. The catalog does not tell which these are, so pg_dump has a list, too.
-    private static let lists = ["search_path", "temp_tablespaces", "local_preload_libraries", "session_preload_libraries"]
+    /// List-valued settings, whose elements are quoted individually. The catalog does not identify them, so pg_dump
+    /// hard-codes a list too.
+    private static let listSettings = ["search_path", "temp_tablespaces", "local_preload_libraries", "session_preload_libraries"]
 
     let name: String
     let value: String
-    /// Empty for all databases.
+    /// Empty if the setting applies to all databases.
     let database: String
 
     /// `stored` is `name=value`.
@@ -15,11 +16,11 @@ struct RoleSetting {
         self.database = database
     }
 
-    /// Whether it names the role in which all sessions begin.
+    /// Whether this setting selects the role in which all sessions start.
     var isInitialRole: Bool { name == "role" && database.isEmpty }
 
-    var trait: Trait {
-        let values = Self.lists.contains(name) ? value.names(separatedBy: ",", folding: !name.hasSuffix("libraries")) : [value]
+    var trait: AccountTrait {
+        let values = Self.listSettings.contains(name) ? value.names(separatedBy: ",", folding: !name.hasSuffix("libraries")) : [value]
         let scope = database.isEmpty ? "" : "IN DATABASE \(database.asIdentifier) "
         return .option(
             "the setting \(name)\(database.isEmpty ? "" : " in the database '\(database)'")",

@@ -1,55 +1,56 @@
-/// Alternating users in Redshift, inside a transaction of the administrator's. A user cannot be a member of a user there, so all is copied.
+/// Alternating users in Redshift, managed inside a transaction of the administrator. A Redshift user cannot be a member
+/// of another user, so every trait is copied.
 ///
-/// The queries are plain, and the server's arrays are taken apart here: Redshift lacks most of PostgreSQL's functions.
+/// Redshift lacks most of PostgreSQL's functions, so the queries are simple and arrays are parsed on the client.
 struct RedshiftPair: UserPair {
     private let connection: PostgreSQLConnection
     private let names: UserNames
-    /// Redshift takes VALID UNTIL only together with a password.
+    /// Needed because Redshift accepts VALID UNTIL only together with a password.
     private let passwordClause: String
-    /// Whether the administrator sees the users in Redshift's own views, which show all rows only to a superuser.
-    private let seesSystemViews: Bool
+    /// Whether the administrator can see the users in Redshift's system views, which show all rows only to a superuser.
+    private let canReadSystemViews: Bool
 
     init(_ connection: PostgreSQLConnection, current: String, other: String, passwordClause: String) throws(Failure) {
         (self.connection, self.passwordClause) = (connection, passwordClause)
         names = UserNames(current: current, other: other, otherIsOriginal: other.utf8.count < current.utf8.count)
         let views = try connection.run("SELECT 1 FROM pg_class WHERE relname IN ('svv_user_info', 'svv_user_grants')")
         let rows = views.count < 2 ? [] : try connection.run("SELECT 1 FROM svv_user_info WHERE user_name = \(current.asLiteral)")
-        seesSystemViews = !rows.isEmpty
+        canReadSystemViews = !rows.isEmpty
     }
 
-    /// What is not compared.
+    /// Returns notes on what is neither compared nor copied.
     func limitations() -> Notes {
         ["privileges in other databases, on columns and on datashares, scoped permissions and attached policies are not copied"]
-            + (seesSystemViews ? [] : ["the administrator cannot read svv_user_info, so roles and limits are not copied"])
+            + (canReadSystemViews ? [] : ["the administrator cannot read svv_user_info, so roles and limits are not copied"])
     }
 
-    func compare() throws(Failure) -> Comparison {
+    func compare() throws(Failure) -> UserComparison {
         let objects = try objects()
-        return Comparison(names, current: try traits(of: names.current, objects), other: try traits(of: names.other, objects))
+        return UserComparison(names, current: try traits(of: names.current, objects), other: try traits(of: names.other, objects))
     }
 
-    func apply(_ change: Trait.Change) throws(Failure) { try connection.run(change.statement(for: names.other.asIdentifier)) }
+    func apply(_ change: AccountTrait.Change) throws(Failure) { try connection.run(change.statement(for: names.other.asIdentifier)) }
 
-    private func traits(of user: String, _ objects: [RedshiftObject]) throws(Failure) -> [Trait] {
+    private func traits(of user: String, _ objects: [RedshiftObject]) throws(Failure) -> [AccountTrait] {
         let rows = try connection.run("SELECT usesysid, usecreatedb, usesuper, valuntil, useconfig FROM pg_user WHERE usename = \(user.asLiteral)")
         guard let row = rows.first else { throw Failure(.rights, "the server has no user '\(user)'") }
         var traits = row[4].arrayElements.map { RoleSetting($0).trait }
         if row[1] == "t" { traits.append(.option("CREATEDB", "CREATEDB", default: "NOCREATEDB")) }
         if row[2] == "t" { traits.append(.option("CREATEUSER", "CREATEUSER", default: "NOCREATEUSER")) }
         if !["", "infinity"].contains(row[3]) {
-            let front = "\(passwordClause) VALID UNTIL"
-            traits.append(.option("VALID UNTIL", "\(front) \(row[3].asLiteral)", default: "\(front) 'infinity'"))
+            let prefix = "\(passwordClause) VALID UNTIL"
+            traits.append(.option("VALID UNTIL", "\(prefix) \(row[3].asLiteral)", default: "\(prefix) 'infinity'"))
         }
         for group in try connection.run("SELECT groname, grolist FROM pg_group") where group[1].arrayElements.contains(row[0]) {
-            let front = "ALTER GROUP \(group[0].asIdentifier)"
-            traits.append(Trait("the group '\(group[0])'", give: Trait.Change("\(front) ADD USER"), remove: Trait.Change("\(front) DROP USER")))
+            let prefix = "ALTER GROUP \(group[0].asIdentifier)"
+            traits.append(AccountTrait("the group '\(group[0])'", add: AccountTrait.Change("\(prefix) ADD USER"), remove: AccountTrait.Change("\(prefix) DROP USER")))
         }
-        if seesSystemViews { traits += try limits(of: user) + roles(of: user) }
+        if canReadSystemViews { traits += try limits(of: user) + roles(of: user) }
         return traits + objects.flatMap { $0.traits(of: user) }
     }
 
-    private func limits(of user: String) throws(Failure) -> [Trait] {
-        var traits: [Trait] = []
+    private func limits(of user: String) throws(Failure) -> [AccountTrait] {
+        var traits: [AccountTrait] = []
         let query = "SELECT connection_limit, session_timeout, syslog_access FROM svv_user_info WHERE user_name = \(user.asLiteral)"
         for row in try connection.run(query).map({ $0.map { $0.filter { $0 != " " } } }) {
             if let limit = Int(row[0]), limit >= 0 {
@@ -63,17 +64,18 @@ struct RedshiftPair: UserPair {
         return traits
     }
 
-    private func roles(of user: String) throws(Failure) -> [Trait] {
-        try connection.run("SELECT role_name, admin_option FROM svv_user_grants WHERE user_name = \(user.asLiteral)").flatMap { row -> [Trait] in
+    private func roles(of user: String) throws(Failure) -> [AccountTrait] {
+        try connection.run("SELECT role_name, admin_option FROM svv_user_grants WHERE user_name = \(user.asLiteral)").flatMap { row -> [AccountTrait] in
             let (grant, role) = ("GRANT ROLE \(row[0].asIdentifier) TO", "ROLE \(row[0].asIdentifier) FROM")
-            let plain = Trait("the role '\(row[0])'", give: Trait.Change(grant), remove: Trait.Change("REVOKE \(role)"))
+            let plain = AccountTrait("the role '\(row[0])'", add: AccountTrait.Change(grant), remove: AccountTrait.Change("REVOKE \(role)"))
             guard row[1] == "t" else { return [plain] }
-            let remove = Trait.Change("REVOKE ADMIN OPTION FOR \(role)")
-            return [Trait("ADMIN OPTION for \(plain.subject)", give: Trait.Change(grant, "WITH ADMIN OPTION"), remove: remove), plain]
+            let remove = AccountTrait.Change("REVOKE ADMIN OPTION FOR \(role)")
+            return [AccountTrait("ADMIN OPTION for \(plain.subject)", add: AccountTrait.Change(grant, "WITH ADMIN OPTION"), remove: remove), plain]
         }
     }
 
-    /// All databases, and what the administrator's database holds, but for system and temporary schemas.
+    /// Returns all databases and the objects in the administrator's database, except those in system and temporary
+    /// schemas.
     private func objects() throws(Failure) -> [RedshiftObject] {
         let isOrdinary = "substring(nspname, 1, 3) <> 'pg_' AND nspname <> 'information_schema'"
         var objects: [RedshiftObject] = []
@@ -97,16 +99,16 @@ struct RedshiftPair: UserPair {
             FROM \(routines) JOIN pg_namespace n ON n.oid = pronamespace WHERE \(isOrdinary)
             """
         ) { "\($0[3] == "p" ? "PROCEDURE" : "FUNCTION") \($0[0].asIdentifier).\($0[1].asIdentifier)(\($0[2]))" }
-        return try objects + futureObjects()
+        return try objects + defaultPrivileges()
     }
 
-    private func futureObjects() throws(Failure) -> [RedshiftObject] {
+    private func defaultPrivileges() throws(Failure) -> [RedshiftObject] {
         let kinds = ["r": "TABLES", "f": "FUNCTIONS", "p": "PROCEDURES"]
         // The columns are creator, schema, kind and access list. The name of the first differs between Redshift and PostgreSQL.
         let rows = try connection.run("SELECT d.*, nspname FROM pg_default_acl d LEFT JOIN pg_namespace n ON n.oid = defaclnamespace")
         let users = Dictionary(try connection.run("SELECT usesysid, usename FROM pg_user").map { ($0[0], $0[1]) }) { first, _ in first }
         return rows.map { Array($0.suffix(5)) }.compactMap { row in
-            // What the two users create is their own, which is a difference already.
+            // Skip rules for objects that the two users create: owning an object already counts as a difference.
             guard let creator = users[row[0]], ![names.current, names.other].contains(creator), let kind = kinds[row[2]] else { return nil }
             let scope = row[4].isEmpty ? "" : " IN SCHEMA \(row[4].asIdentifier)"
             let prefix = "ALTER DEFAULT PRIVILEGES FOR USER \(creator.asIdentifier)\(scope) "

@@ -1,6 +1,6 @@
-/// Passwords and users in Amazon Redshift, which has PostgreSQL's protocol, and the catalog and statements of PostgreSQL 8. Each change is one
-/// transaction, and a rehearsal is the same one, rolled back.
-struct RedshiftSession: Session {
+/// Manages passwords and users in Amazon Redshift, which uses PostgreSQL's protocol with the catalog and statements of
+/// PostgreSQL 8. Each change is one transaction; a dry run is the same transaction, rolled back.
+struct RedshiftSession: DatabaseSession {
     private let connection: PostgreSQLConnection
     private let user: String
 
@@ -17,12 +17,12 @@ struct RedshiftSession: Session {
         try connection.run("ALTER USER \(user.asIdentifier) \(clause(password, for: user))")
     }
 
-    /// A user has one password.
+    /// A user has only one password, so this only collects notes.
     func retireOldPassword() throws(Failure) -> Notes { try expiryNotes(for: user) }
 
-    func rehearseOwnPassword() throws(Failure) -> Notes {
+    func dryRunSetOwnPassword() throws(Failure) -> Notes {
         try connection.run("BEGIN")
-        try setOwnPassword(PostgreSQLSession.rehearsed)
+        try setOwnPassword(PostgreSQLSession.dryRunPassword)
         try connection.run("ROLLBACK")
         return try expiryNotes(for: user)
     }
@@ -31,13 +31,13 @@ struct RedshiftSession: Session {
         try prepare(other.user, password: other.password, like: model.user, ending: "COMMIT")
     }
 
-    func rehearsePreparing(_ other: String, like model: Self) throws(Failure) -> Notes {
-        try prepare(other, password: PostgreSQLSession.rehearsed, like: model.user, ending: "ROLLBACK")
+    func dryRunPrepare(_ other: String, like model: Self) throws(Failure) -> Notes {
+        try prepare(other, password: PostgreSQLSession.dryRunPassword, like: model.user, ending: "ROLLBACK")
     }
 
     private func prepare(_ other: String, password: String, like model: String, ending: String) throws(Failure) -> Notes {
         let clause = try clause(password, for: other)
-        // No function of a user's runs in the administrator's session.
+        // Prevent user-defined functions from running in the administrator's session.
         try connection.run("SET search_path TO pg_catalog")
         try connection.run("BEGIN")
         let exists = try !connection.run("SELECT 1 FROM pg_user WHERE usename = \(other.asLiteral)").isEmpty
@@ -48,7 +48,8 @@ struct RedshiftSession: Session {
         return notes
     }
 
-    /// An MD5 hash, which is also what Redshift makes of a plain password. It takes no SCRAM verifier.
+    /// Uses an MD5 hash, which is also how Redshift stores a plaintext password. Redshift does not accept a SCRAM
+    /// verifier.
     private func clause(_ password: String, for user: String) throws(Failure) -> String {
         "PASSWORD \(try connection.verifier(of: password, for: user, asMD5: true).asLiteral)"
     }

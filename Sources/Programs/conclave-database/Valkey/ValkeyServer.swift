@@ -1,16 +1,17 @@
 import COpenSSL
 
-/// One server, as its administrator sees it. Each server has users of its own: neither replication nor a cluster copies them.
+/// One server, accessed as its administrator. Each server has its own users: neither replication nor clustering copies
+/// them.
 struct ValkeyServer {
-    /// Makes the users outlast a restart.
-    private typealias Saving = (command: String, subcommand: String)
+    /// The command that persists users across a restart.
+    private typealias SaveCommand = (command: String, subcommand: String)
 
     private let connection: ValkeyConnection
     private let information: [String: String]
-    private let saving: Saving
+    private let saveCommand: SaveCommand
 
-    /// `mayRewriteConfiguration`: whether CONFIG REWRITE is allowed where there is no ACL file.
-    init(_ connection: ValkeyConnection, mayRewriteConfiguration: Bool) throws(Failure) {
+    /// - Parameter canRewriteConfiguration: Whether CONFIG REWRITE is allowed if the server has no ACL file.
+    init(_ connection: ValkeyConnection, canRewriteConfiguration: Bool) throws(Failure) {
         let name = connection.login.server
         var information: [String: String] = [:]
         for section in ["server", "replication", "cluster"] {
@@ -23,11 +24,12 @@ struct ValkeyServer {
             throw Failure(.secret, "\(name) is a Sentinel; name the servers that it watches")
         }
         if try !Self.setting("aclfile", connection).isEmpty {
-            saving = ("ACL", "SAVE")
-        } else if information["config_file"] != nil, mayRewriteConfiguration {
-            saving = ("CONFIG", "REWRITE")
+            saveCommand = ("ACL", "SAVE")
+        } else if information["config_file"] != nil, canRewriteConfiguration {
+            saveCommand = ("CONFIG", "REWRITE")
         } else {
-            // It is not the default: a user of an included file would be defined twice afterwards, and the server would not start.
+            // CONFIG REWRITE is opt-in: it would duplicate a user defined in an included file, and the server would
+            // then fail to start.
             let other =
                 information["config_file"] == nil ? "" : ", or allow CONFIG REWRITE with \"rewriteconfig\": true in the administrator's secret"
             throw Failure(.secret, "\(name) would forget a new password at its next restart; give it an aclfile\(other)")
@@ -38,21 +40,21 @@ struct ValkeyServer {
     var login: Login { connection.login }
     var name: String { login.server }
 
-    /// Empty where the server has no such setting.
+    /// Returns an empty string if the server has no such setting.
     private static func setting(_ name: String, _ connection: ValkeyConnection) throws(Failure) -> String {
         try connection.run("CONFIG", "GET", [name])[name]?.text ?? ""
     }
 
     // MARK: The user
 
-    /// What the server stores of a password, and takes in its place.
+    /// The password hash that the server stores, and accepts in place of the password.
     static func hash(_ password: String) -> String {
         var digest = [UInt8](repeating: 0, count: Int(SHA256_DIGEST_LENGTH))
         SHA256(password, password.utf8.count, &digest)
         return digest.map { String(Int($0) + 0x100, radix: 16).dropFirst() }.joined()
     }
 
-    /// Fails unless the passwords decide whether the user gets in.
+    /// Returns the user's password hashes. Fails if the user is missing, is disabled, or accepts any password.
     func hashes(of user: String) throws(Failure) -> Set<String> {
         let definition = try connection.run("ACL", "GETUSER", [user])
         if case .null = definition { throw Failure(.login, "\(name) has no user '\(user)'") }
@@ -64,50 +66,53 @@ struct ValkeyServer {
         return Set(hashes)
     }
 
-    /// Replicas and Sentinels have their password in a setting, and would be locked out by the second rotation.
+    /// Fails if a replica or Sentinel logs in as `user`. They keep the password in their configuration, so the second
+    /// rotation would lock them out.
     func confirmNoServerLogsIn(as user: String) throws(Failure) {
         let replicationUser = try Self.setting("masteruser", connection)
         if (replicationUser.isEmpty ? "default" : replicationUser) == user, try !Self.setting("masterauth", connection).isEmpty {
             throw Failure(.secret, "\(name) replicates as '\(user)' with the password in masterauth; give replication a user of its own (masteruser)")
         }
         for client in (try connection.run("CLIENT", "LIST", ["TYPE", "pubsub"]).text ?? "").split(separator: "\n") {
-            let facts = client.split(separator: " ")
-            guard facts.contains("user=\(user)"), facts.contains(where: { $0.hasPrefix("name=sentinel-") }) else { continue }
+            let fields = client.split(separator: " ")
+            guard fields.contains("user=\(user)"), fields.contains(where: { $0.hasPrefix("name=sentinel-") }) else { continue }
             throw Failure(.secret, "a Sentinel logs in to \(name) as '\(user)'; give it a user of its own (sentinel auth-user)")
         }
     }
 
-    /// In one command, so that a password which stays is never away. Open connections and the user's rights are left alone.
+    /// Replaces the passwords in one command, so that a retained password is never briefly invalid. Does not affect
+    /// open connections or the user's permissions.
     func set(_ hashes: Set<String>, of user: String) throws(Failure) {
         try connection.run("ACL", "SETUSER", [user, "resetpass"] + hashes.sorted().map { "#" + $0 })
         try save()
     }
 
-    func save() throws(Failure) { try connection.run(saving.command, saving.subcommand) }
+    func save() throws(Failure) { try connection.run(saveCommand.command, saveCommand.subcommand) }
 
-    /// Fails where `set` would for lack of rights. Changes nothing.
+    /// Fails if `set` would be denied. Changes nothing.
     ///
-    /// - Returns: False if the server cannot tell, as Redis 6.
-    func rehearseSetting(of user: String) throws(Failure) -> Bool {
+    /// - Returns: False if the server cannot test permissions, as with Redis 6.
+    func dryRunSet(of user: String) throws(Failure) -> Bool {
         guard information["redis_version"]?.hasPrefix("6.") != true else { return false }
-        for words in [["ACL", "SETUSER", user], [saving.command, saving.subcommand]] {
+        for words in [["ACL", "SETUSER", user], [saveCommand.command, saveCommand.subcommand]] {
             let verdict = try connection.run("ACL", "DRYRUN", [login.user] + words).text ?? ""
             guard verdict == "OK" else { throw Failure(.rights, "\(name) would refuse '\(login.user)' \(words[0]) \(words[1]): \(verdict)") }
         }
         return true
     }
 
-    // MARK: The others
+    // MARK: Topology
 
-    /// Fails if the servers know of one that is not among them. What they say is only compared, and never dialled.
-    static func confirmComplete(_ servers: [ValkeyServer]) throws(Failure) {
+    /// Fails if the servers report a primary, replica or cluster node that is not in `servers`. Reported addresses are
+    /// never connected to.
+    static func checkAllServersListed(_ servers: [ValkeyServer]) throws(Failure) {
         let advice = "users are not replicated, so name every server in \"servers\" of the administrator's secret"
         var seen: [String: String] = [:]
         for server in servers {
             guard let id = server.information["run_id"] else { throw Failure(.rights, "\(server.name) does not show its run_id") }
             if let other = seen.updateValue(server.name, forKey: id) { throw Failure(.secret, "\(other) and \(server.name) are the same server") }
         }
-        // A primary and all that copy it, also through others, have one id.
+        // A primary and all its replicas, including chained ones, share one replication ID.
         for server in servers {
             let group = servers.filter { $0.information["master_replid"] == server.information["master_replid"] }
             let primaries = group.count { $0.information["role"] == "master" }
@@ -126,7 +131,7 @@ struct ValkeyServer {
             for line in (try server.connection.run("CLUSTER", "NODES").text ?? "").split(separator: "\n") {
                 let fields = line.split(separator: " ")
                 guard fields.count > 2 else { throw Failure(.rights, "\(server.name) does not show the nodes of its cluster") }
-                // The entry of a node that was replaced. No client can reach it.
+                // Skip the stale entry of a replaced node, which no client can reach.
                 guard !fields[2].split(separator: ",").contains("noaddr") else { continue }
                 nodes.append((fields[0], fields[1].prefix { $0 != "@" }, fields[2].contains("myself")))
             }

@@ -1,8 +1,10 @@
-/// What setSecret, testSecret and a check do for Valkey and Redis, where one user has two passwords. Each may be repeated, or cut off at any point.
+/// setSecret, testSecret and the check for Valkey and Redis, where one user has two passwords. Each step is safe to
+/// repeat or to interrupt at any point.
 ///
-/// The administrator reads the user's definition first, so the user logs in only with a password that the server is known to have.
+/// The administrator reads the user's definition first, so the user logs in only with a password that the server is
+/// known to have.
 struct ValkeySteps {
-    private static let administratorsSecret = "the administrator's secret (\"masterarn\")"
+    private static let administratorSecretLabel = "the administrator's secret (\"masterarn\")"
 
     private let request: Request
     private let current: Login
@@ -24,7 +26,7 @@ struct ValkeySteps {
     private func set() throws(Failure) -> String {
         let wanted = Set([current, try pending()].map { ValkeyServer.hash($0.password) })
         let servers = try inspect().map(\.server)
-        // A server that cannot save shows it before any password has changed.
+        // Save first, so that a server that cannot save fails before any password has changed.
         for server in servers { try server.save() }
         for server in servers { try server.set(wanted, of: current.user) }
         return "The new password is set and saved."
@@ -35,7 +37,7 @@ struct ValkeySteps {
         let wanted = Set([current, pending].map { ValkeyServer.hash($0.password) })
         for (server, hashes) in try inspect() {
             guard hashes == wanted else { throw Failure(.login, "the passwords of '\(current.user)' at \(server.name) have changed since setSecret") }
-            _ = try ValkeyConnection.open(try Self.moved(request.pending, to: server.name, named: "AWSPENDING"), as: "AWSPENDING")
+            _ = try ValkeyConnection.open(try Self.redirectedLogin(request.pending, to: server.name, named: "AWSPENDING"), as: "AWSPENDING")
         }
         return "The new password works."
     }
@@ -43,36 +45,38 @@ struct ValkeySteps {
     private func check() throws(Failure) -> String {
         let found = try inspect()
         var (isEncrypted, areRightsKnown) = (true, true)
-        var behind: [String] = []
+        var staleServers: [String] = []
         for (server, hashes) in found {
-            if try !server.rehearseSetting(of: current.user) { areRightsKnown = false }
+            if try !server.dryRunSet(of: current.user) { areRightsKnown = false }
             if hashes.contains(ValkeyServer.hash(current.password)) {
-                let login = try Self.moved(request.current, to: server.name, named: "AWSCURRENT")
+                let login = try Self.redirectedLogin(request.current, to: server.name, named: "AWSCURRENT")
                 if try !ValkeyConnection.open(login, as: "AWSCURRENT").isEncrypted { isEncrypted = false }
             } else {
-                behind.append(server.name)
+                staleServers.append(server.name)
             }
         }
         return "Network: \(found.count == 1 ? "the server answers" : "\(found.count) servers answer"). "
             + "Connection: \(isEncrypted ? "TLS, verified" : "not encrypted"). "
-            + "Login: AWSCURRENT works\(behind.isEmpty ? "" : ", except at \(behind.joined(separator: ", ")), which a rotation fixes"). "
+            + "Login: AWSCURRENT works\(staleServers.isEmpty ? "" : ", except at \(staleServers.joined(separator: ", ")), which a rotation fixes"). "
             + "Rights: \(areRightsKnown ? "the administrator may set and save the passwords" : "Redis 6 cannot test them")."
     }
 
-    /// All servers, that of the secret first, with the hashes of the user's passwords. Fails unless a rotation would be complete and harm no login.
+    /// Returns every server with the user's password hashes, starting with the server that the secret names. Fails if a
+    /// rotation would miss a server or break a login.
     private func inspect() throws(Failure) -> [(server: ValkeyServer, hashes: Set<String>)] {
-        let mayRewrite = try mayRewriteConfiguration()
+        let canRewrite = try canRewriteConfiguration()
         var servers: [ValkeyServer] = []
-        for login in try administrators() {
+        for login in try administratorLogins() {
             let connection = try ValkeyConnection.open(login, as: request.administrator == nil ? "AWSCURRENT" : "the administrator")
-            servers.append(try ValkeyServer(connection, mayRewriteConfiguration: mayRewrite))
+            servers.append(try ValkeyServer(connection, canRewriteConfiguration: canRewrite))
         }
-        try ValkeyServer.confirmComplete(servers)
+        try ValkeyServer.checkAllServersListed(servers)
         let (user, known) = (current.user, knownHashes)
         var found: [(server: ValkeyServer, hashes: Set<String>)] = []
         for server in servers {
             let hashes = try server.hashes(of: user)
-            // The administrator acts only for who knows the user's password: writing a name into a secret is not enough.
+            // Require the current password on the first server: naming a user in a secret must not be enough to make
+            // the administrator act on it.
             guard !found.isEmpty || hashes.contains(ValkeyServer.hash(current.password)) else {
                 throw Failure(.login, "'\(user)' does not have the password of AWSCURRENT at \(server.name)")
             }
@@ -88,9 +92,9 @@ struct ValkeySteps {
         return found
     }
 
-    // MARK: The values, each of which must fit the current one before anything is dialled
+    // MARK: Secret values, each validated against the current one before connecting
 
-    /// Those that a rotation may remove.
+    /// The hashes of the secret's own passwords, which a rotation may remove.
     private var knownHashes: Set<String> {
         var hashes: Set<String> = []
         for value in [request.current] + [request.pending].compactMap({ $0 }) + (request.versions ?? []) {
@@ -100,47 +104,48 @@ struct ValkeySteps {
     }
 
     private func pending() throws(Failure) -> Login {
-        let pending = try onTheSameServer(request.pending, named: "AWSPENDING")
-        guard pending.isOf(current.user) else { throw Failure(.secret, "AWSPENDING names another user than '\(current.user)'") }
+        let pending = try loginOnSameServer(request.pending, named: "AWSPENDING")
+        guard pending.hasUser(current.user) else { throw Failure(.secret, "AWSPENDING names another user than '\(current.user)'") }
         return pending
     }
 
-    /// One for each server. Only the administrator's own secret says where its password goes.
-    private func administrators() throws(Failure) -> [Login] {
-        let (value, name) = administration
-        var logins = [try onTheSameServer(value, named: name)]
+    /// Returns one administrator login per server. Only the administrator's own secret may list the servers that
+    /// receive its password.
+    private func administratorLogins() throws(Failure) -> [Login] {
+        let (value, name) = administratorSecret
+        var logins = [try loginOnSameServer(value, named: name)]
         if request.administrator != nil {
-            guard !logins[0].isOf(current.user) else {
+            guard !logins[0].hasUser(current.user) else {
                 throw Failure(.secret, "the administrator is the user itself, and would lose its password; leave \"masterarn\" out")
             }
             for member in ["servers", "rewriteconfig"] where request.current.members[member] != nil {
-                throw Failure(.secret, "\"\(member)\" belongs into \(name)")
+                throw Failure(.secret, "\"\(member)\" belongs in \(name)")
             }
         }
         guard let member = value.members["servers"] else { return logins }
         guard case .text(let list) = member else { throw Failure(.secret, "\"servers\" in \(name) must be text, like \"a:6379,b:6379\"") }
         for address in list.split(whereSeparator: { $0 == "," || $0.isWhitespace }) {
-            let login = try Self.moved(value, to: String(address), named: name)
+            let login = try Self.redirectedLogin(value, to: String(address), named: name)
             if !logins.contains(where: { $0.server.lowercased() == login.server.lowercased() }) { logins.append(login) }
         }
         return logins
     }
 
-    private func mayRewriteConfiguration() throws(Failure) -> Bool {
-        switch administration.value.members["rewriteconfig"] {
+    private func canRewriteConfiguration() throws(Failure) -> Bool {
+        switch administratorSecret.value.members["rewriteconfig"] {
         case nil, .text("false"): false
         case .text("true"): true
         case .flag(let isOn): isOn
-        default: throw Failure(.secret, "\"rewriteconfig\" in \(administration.name) must be true or false")
+        default: throw Failure(.secret, "\"rewriteconfig\" in \(administratorSecret.name) must be true or false")
         }
     }
 
-    /// Without an administrator the user is its own.
-    private var administration: (value: SecretValue, name: String) {
-        request.administrator.map { ($0, Self.administratorsSecret) } ?? (request.current, "AWSCURRENT")
+    /// The secret used for administration: the administrator's if there is one, otherwise the user's own.
+    private var administratorSecret: (value: DatabaseSecret, name: String) {
+        request.administrator.map { ($0, Self.administratorSecretLabel) } ?? (request.current, "AWSCURRENT")
     }
 
-    private func onTheSameServer(_ value: SecretValue?, named name: String) throws(Failure) -> Login {
+    private func loginOnSameServer(_ value: DatabaseSecret?, named name: String) throws(Failure) -> Login {
         let login = try Login(value, named: name, for: .valkey)
         guard login.server.lowercased() == current.server.lowercased() else {
             throw Failure(.secret, "\(name) names another host or port than AWSCURRENT")
@@ -148,8 +153,8 @@ struct ValkeySteps {
         return login
     }
 
-    /// The login of a value at `HOST:PORT`, under the rules for hosts and TLS that hold for any other.
-    private static func moved(_ value: SecretValue?, to address: String, named name: String) throws(Failure) -> Login {
+    /// Returns the login for `value` redirected to `HOST:PORT`, subject to the usual host and TLS rules.
+    private static func redirectedLogin(_ value: DatabaseSecret?, to address: String, named name: String) throws(Failure) -> Login {
         guard let colon = address.lastIndex(of: ":"), address.hasPrefix("[") || address.firstIndex(of: ":") == colon else {
             throw Failure(.secret, "each of \"servers\" in \(name) must be HOST:PORT or [ADDRESS]:PORT")
         }
@@ -157,10 +162,10 @@ struct ValkeySteps {
         let host = address[..<colon]
         members["host"] = .text(String(host.hasPrefix("[") && host.hasSuffix("]") ? host.dropFirst().dropLast() : host))
         members["port"] = .text(String(address[colon...].dropFirst()))
-        return try Login(SecretValue(members: members), named: "\"servers\" of \(name)", for: .valkey)
+        return try Login(DatabaseSecret(members: members), named: "\"servers\" of \(name)", for: .valkey)
     }
 }
 
-extension SecretValue {
+extension DatabaseSecret {
     fileprivate init(members: [String: Member]) { self.members = members }
 }

@@ -1,12 +1,12 @@
 import COpenSSL
 import Glibc
 
-/// A TCP connection that blocks, with or without TLS. Every wait has an end.
+/// A blocking TCP connection, with or without TLS. Every wait has a timeout.
 final class ValkeyStream {
     private let socket: Int32
     private var tls: OpaquePointer?
 
-    /// With `authorities`, a file of certificates, over TLS to a server that one of them vouches for by that name.
+    /// Connects. If `authorities` names a CA bundle, uses TLS and verifies the server's certificate and host name.
     init(host: String, port: UInt16, authorities: String?) throws(Failure) {
         socket = try Self.connect(host, port)
         if let authorities { try beginTLS(host, authorities) }
@@ -27,33 +27,33 @@ final class ValkeyStream {
                 if let tls { Int(SSL_write(tls, rest.baseAddress, Int32(rest.count))) } else { send(socket, rest.baseAddress, rest.count, 0) }
             }
             guard count > 0 else {
-                // A server that has refused the handshake has said why.
+                // If the server rejected the handshake, reading surfaces its TLS alert.
                 if isEncrypted { _ = try read() }
-                throw interruption
+                throw lastIOFailure
             }
             rest = rest.dropFirst(count)
         }
     }
 
-    /// At least one byte.
+    /// Returns at least one byte.
     func read() throws(Failure) -> ArraySlice<UInt8> {
-        var piece = [UInt8](repeating: 0, count: 16_384)
+        var buffer = [UInt8](repeating: 0, count: 16_384)
         errno = 0
-        let count = if let tls { Int(SSL_read(tls, &piece, Int32(piece.count))) } else { recv(socket, &piece, piece.count, 0) }
-        guard count > 0 else { throw interruption }
-        return piece[..<count]
+        let count = if let tls { Int(SSL_read(tls, &buffer, Int32(buffer.count))) } else { recv(socket, &buffer, buffer.count, 0) }
+        guard count > 0 else { throw lastIOFailure }
+        return buffer[..<count]
     }
 
-    /// Why the last call has moved no bytes.
-    private var interruption: Failure {
-        let isSilent = errno == EAGAIN
+    /// The reason that the last I/O call transferred no bytes.
+    private var lastIOFailure: Failure {
+        let isTimeout = errno == EAGAIN
         if let reason = ERR_reason_error_string(ERR_get_error()) {
-            let words = String(cString: reason)
-            let advice = words.contains("certificate required") ? "; the function has no client certificate, so set tls-auth-clients to optional" : ""
+            let message = String(cString: reason)
+            let advice = message.contains("certificate required") ? "; the function has no client certificate, so set tls-auth-clients to optional" : ""
             ERR_clear_error()
-            return Failure(.connection, "TLS: \(words)\(advice)")
+            return Failure(.connection, "TLS: \(message)\(advice)")
         }
-        return Failure(.connection, isSilent ? "no answer within \(patienceSeconds) seconds" : "the server has closed the connection")
+        return Failure(.connection, isTimeout ? "no answer within \(serverTimeoutSeconds) seconds" : "the server has closed the connection")
     }
 
     private func beginTLS(_ host: String, _ authorities: String) throws(Failure) {
@@ -67,13 +67,13 @@ final class ValkeyStream {
         guard let tls, SSL_set_fd(tls, socket) == 1 else { throw Failure(.connection, "out of memory") }
         X509_VERIFY_PARAM_set_flags(SSL_get0_param(tls), UInt(X509_V_FLAG_PARTIAL_CHAIN))
         SSL_set_hostflags(tls, UInt32(X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS))
-        // An address is never sent as server name (RFC 6066 section 3).
+        // An IP address is never sent as the SNI name (RFC 6066 section 3).
         guard X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(tls), host) == 1 || SSL_set1_host(tls, host) == 1 && shim_set_server_name(tls, host) == 1
         else { throw Failure(.connection, "TLS does not take the host's name") }
         ERR_clear_error()
         errno = 0
         guard SSL_connect(tls) != 1 else { return }
-        let (cause, verdict) = (interruption.reason, SSL_get_verify_result(tls))
+        let (cause, verdict) = (lastIOFailure.reason, SSL_get_verify_result(tls))
         guard verdict != X509_V_OK else { throw Failure(.connection, "\(cause). Is this the server's tls-port? \"ssl\": false does without TLS") }
         throw Failure(
             .connection,
@@ -81,7 +81,7 @@ final class ValkeyStream {
                 + "runner's --trust-file; \"ssl\": false does without TLS")
     }
 
-    /// To the first address of the host that answers.
+    /// Connects to the first of the host's addresses that accepts.
     private static func connect(_ host: String, _ port: UInt16) throws(Failure) -> Int32 {
         var hints = addrinfo()
         hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
@@ -92,13 +92,13 @@ final class ValkeyStream {
         var cause: Int32 = 0
         for entry in sequence(first: list.pointee, next: { $0.ai_next?.pointee }) {
             let socket = Glibc.socket(entry.ai_family, entry.ai_socktype, entry.ai_protocol)
-            // On Linux the limit for sending also holds for connect(2).
-            var patience = timeval(tv_sec: patienceSeconds, tv_usec: 0)
-            for limit in [SO_RCVTIMEO, SO_SNDTIMEO] { setsockopt(socket, SOL_SOCKET, limit, &patience, socklen_t(MemoryLayout<timeval>.size)) }
+            // On Linux the send timeout also applies to connect(2).
+            var timeout = timeval(tv_sec: serverTimeoutSeconds, tv_usec: 0)
+            for limit in [SO_RCVTIMEO, SO_SNDTIMEO] { setsockopt(socket, SOL_SOCKET, limit, &timeout, socklen_t(MemoryLayout<timeval>.size)) }
             if Glibc.connect(socket, entry.ai_addr, entry.ai_addrlen) == 0 { return socket }
             cause = errno
             close(socket)
         }
-        throw Failure(.network, cause == EINPROGRESS ? "no answer within \(patienceSeconds) seconds" : String(cString: strerror(cause)))
+        throw Failure(.network, cause == EINPROGRESS ? "no answer within \(serverTimeoutSeconds) seconds" : String(cString: strerror(cause)))
     }
 }

@@ -2,7 +2,7 @@ internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 
-/// Every setting of a node as a flag, and the file that has the others: for each command that reads them all.
+/// A flag for every node setting, plus the configuration file. Shared by all commands that read the full settings.
 struct ServeFlags: ParsableArguments {
     @Option(help: "YAML file with settings; CONCLAVE_CONFIG names it as well.")
     var config: String?
@@ -141,14 +141,14 @@ struct ServeFlags: ParsableArguments {
 
     private var tlsNameList: String? { tlsNames.isEmpty ? nil : tlsNames.joined(separator: ",") }
 
-    /// These, the variables and the file, in their order.
+    /// Combines flags, environment variables and the configuration file, in that order of precedence.
     func source() throws(CommandFailure) -> SettingsSource {
         var flags: [String: String] = [:]
         for (name, flag) in Self.settings { flags[name] = self[keyPath: flag] }
-        let file = config ?? Variables.text(Variables.name(of: "config"))
+        let file = config ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "config"))
         return SettingsSource(
-            flags: flags, variable: Variables.text,
-            file: try file.map { path throws(CommandFailure) in try SettingsFile(path: path, names: ServeSettings.names, lists: ServeSettings.lists) }
+            flags: flags, variable: EnvironmentVariables.text,
+            file: try file.map { path throws(CommandFailure) in try SettingsFile(path: path, names: ServeSettings.names, lists: ServeSettings.listSettings) }
         )
     }
 }

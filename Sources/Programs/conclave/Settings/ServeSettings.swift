@@ -7,11 +7,11 @@ internal import Glibc
 internal import Logging
 internal import Operator
 
-/// Everything that `conclave serve` can be told.
+/// The settings of `conclave serve`.
 ///
-/// Each setting has one name. It is a flag (`--data-dir`), an environment variable (`CONCLAVE_DATA_DIR`) and a key of the
-/// YAML file given by `--config` (`data-dir`); the flag wins over the variable, the variable over the file. A key of the file
-/// that is not in this list stops the start; an unknown variable is warned about.
+/// Each setting has one name, which works as a flag (`--data-dir`), an environment variable (`CONCLAVE_DATA_DIR`) and a
+/// key in the YAML file given by `--config` (`data-dir`). The flag overrides the variable, which overrides the file. An
+/// unknown key in the file prevents startup; an unknown variable causes a warning.
 struct ServeSettings: Sendable {
     /// `data-dir`: directory made by `conclave operator init`. No default.
     var dataDirectory: String
@@ -21,24 +21,27 @@ struct ServeSettings: Sendable {
     /// `peer-listen`: address and port for the other nodes of the cluster, over mutual TLS. Port 0 lets the system choose.
     var peerHost = "127.0.0.1"
     var peerPort = 8444
-    /// `peer-advertise`: what other nodes dial, `host:port`. Default: where this node listens for them.
+    /// `peer-advertise`: the `host:port` that other nodes connect to. Default: the `peer-listen` address.
     var peerAdvertise: NodeAddress?
-    /// `api-advertise`: what clients dial, as other nodes tell it. Default: where this node listens for them; where that is every address of
-    /// the machine, the host that other nodes dial.
+    /// `api-advertise`: the address that other nodes report to clients for this node. Default: the `listen` address; if
+    /// that is a wildcard, the host that other nodes connect to.
     var apiAdvertise: NodeAddress?
-    /// `ops-listen`: address and port of health and metrics, without TLS or signature. Default: none.
+    /// `ops-listen`: address and port for health and metrics, without TLS or authentication. Default: none.
     var opsAddress: (host: String, port: Int)?
-    /// `snapshot-directory`, or `snapshot-url` with `s3-...`: where the scheduled snapshots go. Default: nowhere; then this node saves none.
+    /// `snapshot-directory`, or `snapshot-url` with `s3-...`: the destination of scheduled snapshots. Default: none, so
+    /// this node saves no snapshots.
     let backups: BackupSettings
-    /// `join`: peer addresses of members of the cluster that this node is to join, separated by commas. Without meaning once it has.
+    /// `join`: comma-separated peer addresses of the cluster to join. After joining, they are used only to find peers
+    /// that have moved.
     var joinAddresses: [NodeAddress] = []
     /// `join-token-file`: the token, if it is not in the environment variable CONCLAVE_JOIN_TOKEN.
     var joinTokenFile: String?
-    /// `join-identity-file`: a pod's service-account token, by which it joins where it has no join token.
+    /// `join-identity-file`: a pod's service-account token, used to join if there is no join token.
     var joinIdentityFile: String?
-    /// `join-authority-file`: the certificate of the cluster's authority, for a pod that joins.
+    /// `join-authority-file`: the cluster's CA certificate, for a pod that joins.
     var joinAuthorityFile: String?
-    /// `tls-names`: DNS names and IP addresses for the API's certificate, separated by commas, besides those of the directory.
+    /// `tls-names`: comma-separated DNS names and IP addresses for the API certificate, in addition to those stored in
+    /// the data directory.
     var tlsNames: [String] = []
     /// `seal-key-file`: the 32-byte key that opens the root key. Default: `seal.key` in the data directory, or else systemd's
     /// credential of that name.
@@ -47,13 +50,13 @@ struct ServeSettings: Sendable {
     var certificateFiles: (certificate: String, key: String)?
     /// `event-loops`: threads that serve connections, 1 to 256. Default: the number of cores.
     var eventLoopCount: Int
-    /// `connections-max`: open client connections; one more is closed at once. Default 10,000.
+    /// `connections-max`: maximum open client connections; further ones are closed immediately. Default 10,000.
     var connectionsMax = 10_000
-    /// `watchers-max`: connections that wait for changes, beside those. Default 20,000.
+    /// `watchers-max`: maximum connections that wait for changes, in addition to `connections-max`. Default 20,000.
     var watchersMax = 20_000
     /// `requests-per-second-max`: requests that each user or role may make at this node in a second; 0 for no limit. Default 10,000.
     var requestsPerSecondMax = 10_000
-    /// `short-schedules`: whether rotation schedules may count in seconds. Default false.
+    /// `short-schedules`: whether rotation schedules may be given in seconds. Default false.
     var takesShortSchedules = false
     /// `log-level`: trace, debug, info, notice, warning, error or critical. Default info.
     var logLevel = Logger.Level.info
@@ -61,61 +64,62 @@ struct ServeSettings: Sendable {
     var reserveFreeByteCount = NodeData.reserveFreeByteCountDefault
     /// `shutdown-grace-seconds`: how long requests in flight may take after SIGTERM, 0 to 3,600. Default 30.
     var shutdownGraceSeconds = 30
-    /// `audit` and `audit-...`. Nil with `audit: false`. Default: the node follows the cluster's switch.
+    /// `audit` and `audit-...`. Nil with `audit: false`. Default: the node follows the cluster-wide audit setting.
     var audit: AuditSettings?
     /// `audit-keep-...` and `audit-copy-keep-bytes`.
     var auditRetention = Retention()
 
     static let names = ServeFlags.settings.map(\.name)
-    /// Those that take several values: separated by commas, in the file also as a list.
-    static let lists = ["join", "tls-names"]
+    /// Settings that take several values: comma-separated, or as a list in the YAML file.
+    static let listSettings = ["join", "tls-names"]
 
     /// - Throws: ``CommandFailure`` for a missing or unusable setting.
     init(_ source: SettingsSource) throws(CommandFailure) {
-        guard let dataDirectory = try source.read("data-dir", Reader.path) else {
+        guard let dataDirectory = try source.read("data-dir", SettingParser.path) else {
             throw CommandFailure(description: "no data directory: give --data-dir, or CONCLAVE_DATA_DIR, or data-dir in the configuration file")
         }
         self.dataDirectory = dataDirectory
-        sealKeyFile = try source.read("seal-key-file", Reader.path) ?? DataDirectory(path: dataDirectory).usualSealKeyFile
-        if let listener = try source.read("listen", Reader.listener) { (host, port) = listener }
-        if let listener = try source.read("peer-listen", Reader.listener) { (peerHost, peerPort) = listener }
-        peerAdvertise = try source.read("peer-advertise", Reader.address)
-        apiAdvertise = try source.read("api-advertise", Reader.address)
-        opsAddress = try source.read("ops-listen", Reader.listener)
-        if peerAdvertise == nil, Reader.isEveryAddress(peerHost), let given = source.given("peer-listen") {
+        sealKeyFile = try source.read("seal-key-file", SettingParser.path) ?? DataDirectory(path: dataDirectory).defaultSealKeyFile
+        if let listener = try source.read("listen", SettingParser.listener) { (host, port) = listener }
+        if let listener = try source.read("peer-listen", SettingParser.listener) { (peerHost, peerPort) = listener }
+        peerAdvertise = try source.read("peer-advertise", SettingParser.address)
+        apiAdvertise = try source.read("api-advertise", SettingParser.address)
+        opsAddress = try source.read("ops-listen", SettingParser.listener)
+        if peerAdvertise == nil, SettingParser.isWildcardAddress(peerHost), let given = source.rawSetting("peer-listen") {
             throw CommandFailure(
                 description: "'\(given.text)' (\(given.origin)) stands for every address of this machine, which no other node can dial; "
                     + "say with peer-advertise (HOST:PORT) where the others reach this one")
         }
-        joinAddresses = try source.readList("join", Reader.address)
-        joinTokenFile = try source.read("join-token-file", Reader.path)
-        joinIdentityFile = try source.read("join-identity-file", Reader.path)
-        joinAuthorityFile = try source.read("join-authority-file", Reader.path)
-        tlsNames = try source.readList("tls-names", Reader.certificateName)
-        switch (try source.read("tls-certificate-file", Reader.path), try source.read("tls-key-file", Reader.path)) {
+        joinAddresses = try source.readList("join", SettingParser.address)
+        joinTokenFile = try source.read("join-token-file", SettingParser.path)
+        joinIdentityFile = try source.read("join-identity-file", SettingParser.path)
+        joinAuthorityFile = try source.read("join-authority-file", SettingParser.path)
+        tlsNames = try source.readList("tls-names", SettingParser.certificateName)
+        switch (try source.read("tls-certificate-file", SettingParser.path), try source.read("tls-key-file", SettingParser.path)) {
         case (let certificate?, let key?): certificateFiles = (certificate, key)
         case (nil, nil): certificateFiles = nil
         default: throw CommandFailure(description: "tls-certificate-file and tls-key-file belong together: give both or neither")
         }
-        eventLoopCount = try source.read("event-loops", Reader.number(in: 1...256)) ?? max(1, sysconf(CInt(_SC_NPROCESSORS_ONLN)))
-        if let number = try source.read("connections-max", Reader.number(in: 1...1_000_000)) { connectionsMax = number }
-        if let number = try source.read("watchers-max", Reader.number(in: 1...1_000_000)) { watchersMax = number }
-        if let number = try source.read("requests-per-second-max", Reader.number(in: 0...1_000_000_000)) { requestsPerSecondMax = number }
-        takesShortSchedules = try source.read("short-schedules", Reader.flag) ?? false
-        if let number = try source.read("reserve-free-bytes", Reader.number(in: 0...(1 << 50))) { reserveFreeByteCount = number }
-        if let number = try source.read("shutdown-grace-seconds", Reader.number(in: 0...3_600)) { shutdownGraceSeconds = number }
-        if let level = try source.read("log-level", Reader.logLevel) { logLevel = level }
+        eventLoopCount = try source.read("event-loops", SettingParser.number(in: 1...256)) ?? max(1, sysconf(CInt(_SC_NPROCESSORS_ONLN)))
+        if let number = try source.read("connections-max", SettingParser.number(in: 1...1_000_000)) { connectionsMax = number }
+        if let number = try source.read("watchers-max", SettingParser.number(in: 1...1_000_000)) { watchersMax = number }
+        if let number = try source.read("requests-per-second-max", SettingParser.number(in: 0...1_000_000_000)) { requestsPerSecondMax = number }
+        takesShortSchedules = try source.read("short-schedules", SettingParser.flag) ?? false
+        if let number = try source.read("reserve-free-bytes", SettingParser.number(in: 0...(1 << 50))) { reserveFreeByteCount = number }
+        if let number = try source.read("shutdown-grace-seconds", SettingParser.number(in: 0...3_600)) { shutdownGraceSeconds = number }
+        if let level = try source.read("log-level", SettingParser.logLevel) { logLevel = level }
         audit = try AuditSettings(source)
         auditRetention = try Retention(source)
         backups = try BackupSettings(source, dataDirectory: dataDirectory, sealKeyFile: sealKeyFile, reserveFreeByteCount: reserveFreeByteCount)
     }
 
-    /// What clients dial, once it is known at which port the API listens.
+    /// Returns the API address to advertise, given the port that the API actually listens on.
     func apiAddress(port: Int) -> NodeAddress? {
         if let apiAdvertise { return apiAdvertise }
-        return NodeAddress(host: Reader.isEveryAddress(host) ? peerAdvertise?.host ?? peerHost : host, port: UInt16(port))
+        return NodeAddress(host: SettingParser.isWildcardAddress(host) ? peerAdvertise?.host ?? peerHost : host, port: UInt16(port))
     }
 
-    /// What clients may call this node, besides the names of its directory: each stands in the certificate that the cluster issues.
+    /// The names by which clients may reach this node, in addition to those stored in the data directory. Each appears
+    /// in the certificate that the cluster issues.
     var apiHosts: [String] { tlsNames + [host] + (apiAddress(port: max(port, 1)).map { [$0.host] } ?? []) }
 }

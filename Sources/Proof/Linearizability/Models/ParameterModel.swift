@@ -1,6 +1,8 @@
-/// A parameter of Parameter Store: each write takes the next version, a refused one takes none, and a deletion begins the count again.
+/// Models a Parameter Store parameter: each successful write gets the next version, a refused write gets none, and a
+/// deletion resets the version.
 ///
-/// The value is the trace, so every written value must be unique in the run, and not 0.
+/// The value identifies the write that a read observed (its trace), so every written value must be non-zero and unique
+/// in the run.
 package struct ParameterModel: Model {
     package enum Input: Hashable, Sendable {
         case get
@@ -35,14 +37,14 @@ package struct ParameterModel: Model {
     package var initial: State { .absent }
 
     package func step(_ state: State, _ input: Input, _ output: Output?) -> State? {
-        let (next, truth): (State, Output) =
+        let (next, expected): (State, Output) =
             switch input {
             case .get: (state, .read(state))
             case .create where state != .absent: (state, .refused)
             case .create(let value), .put(let value): (State(value: value, version: state.version + 1), .written(version: state.version + 1))
             case .delete: (.absent, state == .absent ? .refused : .deleted)
             }
-        return output == nil || output == truth ? next : nil
+        return output == nil || output == expected ? next : nil
     }
 
     package func isRead(_ input: Input) -> Bool { input == .get }

@@ -8,7 +8,7 @@ struct NodeLedgers {
     private var proposals = ProposalLedger()
     private var departure = DepartureLedger()
     /// What its clients wait for.
-    var requests = RequestLedger()
+    var requests = ProposalRetryTracker()
 
     /// - Parameter lifeBegan: On the node's clock.
     init(lifeBegan: Instant) { campaigns = CampaignLedger(lifeBegan: lifeBegan) }

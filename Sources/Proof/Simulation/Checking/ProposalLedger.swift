@@ -36,7 +36,7 @@ struct ProposalLedger {
         }
         let origin = Origin(node: message.from, incarnation: forward.incarnation)
         if !origins.contains(origin) { origins.append(origin) }
-        // A leader remembers so many origins and no more; behind them stands ``ProposalMemory``.
+        // A leader remembers so many origins and no more; behind them stands ``DeduplicationWindow``.
         let isNew = taken.insert(Batch(origin: origin, number: forward.number)).inserted
         if let command, !isNew, origins.count <= core.settings.limits.forwardOriginsMax {
             throw BrokenRule(rule: "V27 refused is not done", text: "\(command) comes from batch \(forward.number) of node \(message.from), which was taken before")

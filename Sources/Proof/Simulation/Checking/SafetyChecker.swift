@@ -5,8 +5,8 @@ package import WriteAheadLog
 /// Compares everything that a world shows with the rules of `reference/raft.md` §3.2. Knows nothing of how nodes work.
 ///
 /// Which rule is kept where: V1 and V9 ``ElectionLedger``; V3 and V21 ``LogLedger``; V4, V5, V18, V19, V26 and V29 ``CommitLedger``; V7, V10, V18 and V21
-/// ``DiskLedger``; V11 to V14 and V27 ``ClientLedger`` and ``AnswerLedger``; V15 ``MembershipLedger``; V14 ``ReadLedger``; V16 and V28 ``CampaignLedger``; V17
-/// ``IdentityLedger``; V22 ``SpaceRules``; V26 and V27 ``ProposalLedger``; V23 ``RequestLedger``; V2, V6, V8, V16, V17 and V28 here. The world itself notices V20
+/// ``DiskLedger``; V11 to V14 and V27 ``ClientHistoryTracker`` and ``AnswerTracker``; V15 ``MembershipLedger``; V14 ``ReadLedger``; V16 and V28 ``CampaignLedger``; V17
+/// ``IdentityLedger``; V22 ``SpaceRules``; V26 and V27 ``ProposalLedger``; V23 ``ProposalRetryTracker``; V2, V6, V8, V16, V17 and V28 here. The world itself notices V20
 /// and, when nothing goes on, V23. Each event costs a few look-ups; nothing is scanned again but at elections and restarts.
 ///
 /// V24, the search for canaries, is for where secrets are encrypted: a register's value is none, and belongs in every entry, message and image. What can
@@ -18,7 +18,7 @@ package final class SafetyChecker: WorldObserver {
     private var elections = ElectionLedger()
     private var logs = LogLedger()
     private var commits = CommitLedger()
-    private var clients = ClientLedger()
+    private var clients = ClientHistoryTracker()
     private var memberships = MembershipLedger(.none)
     /// By position of the node.
     private var disks: [DiskLedger] = []
@@ -237,7 +237,7 @@ package final class SafetyChecker: WorldObserver {
         // A clock's reading tells the time to a few microseconds.
         let time = node.clock.time(of: moment).nanoseconds
         try check(world, node) { () throws(BrokenRule) in
-            try clients.isCurrent(node.machine.applied.index, asOf: VirtualTime(nanoseconds: time - min(time, 10_000)))
+            try clients.checkIsCurrent(node.machine.applied.index, asOf: VirtualTime(nanoseconds: time - min(time, 10_000)))
         }
     }
 
@@ -248,7 +248,7 @@ package final class SafetyChecker: WorldObserver {
     /// V11, V13, V19, V23 and V27 at the end.
     package func audit(_ world: World) throws(Finding) {
         try check(world, nil) { () throws(BrokenRule) in
-            try clients.audit(world.history)
+            try clients.checkFinalHistory(world.history)
             try HistoryCheck(world.history, index: clients.index(of:)).check()
         }
         try compareStates(world)

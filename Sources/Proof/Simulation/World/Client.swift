@@ -1,55 +1,55 @@
 import Raft
 import Requests
 
-/// A client: one operation after the other, each tried again until it is answered or given up.
+/// A simulated client. It runs one operation at a time, retrying each until it gets an answer or gives up.
 struct Client {
-    /// In ``World/history``, while one is under way.
+    /// The current operation's index in ``World/history``; nil between operations.
     var operation: Int?
-    /// Of the operation.
+    /// The number of attempts at the current operation.
     var attempts = 0
-    /// Attempts that may be executed, now or later.
+    /// Attempts that may have been executed, or may still be.
     var openAttempts = 0
-    /// Only the newest timer and the newest attempt count.
+    /// Invalidates older timers and attempts; only those of the newest generation count.
     var generation = 0
-    /// Where the last attempt went.
+    /// The node that received the last attempt.
     var target: Int?
-    /// What it last knew of each register, to have something to compare with.
-    var known: [UInt64]
-    /// Since the liveness phase began.
+    /// The last known value of each register, used as the expected value in compare-and-set.
+    var knownValues: [UInt64]
+    /// Reads and writes that began and completed in the liveness phase.
     var freshReads = 0
     var freshWrites = 0
 }
 
-/// One message of a client to a node.
+/// One request from a client to a node.
 struct Attempt {
     enum Request {
         case read
         case write(RegisterCommand.Action)
     }
 
-    /// Of all in the run.
+    /// Unique within the run.
     let number: UInt64
     let client: Int
-    /// In ``World/history``.
+    /// The operation's index in ``World/history``.
     let operation: Int
     let key: UInt64
     let request: Request
     let generation: Int
     let node: Int
-    /// Under which the node proposes it.
+    /// The ID under which the node proposes this attempt.
     var proposal: ProposalID?
 }
 
-/// One message of a node to a client, or what comes instead.
+/// A node's response to a client, or the connection error that the client sees instead.
 struct Answer {
     enum Content {
         case value(UInt64)
         case reply(CommandReply)
         case failure(ProposalFailure)
-        /// The process ended before it had answered.
+        /// The process ended before it answered.
         case connectionBroken
-        /// There was no process: nothing was done with this attempt.
-        case nobodyThere
+        /// The node was not running, so the attempt had no effect.
+        case connectionRefused
     }
 
     let attempt: Attempt

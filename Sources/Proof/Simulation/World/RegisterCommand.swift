@@ -1,18 +1,19 @@
 import Requests
 
-/// A command of the simulated state machine, and its bytes in the log: what a client asked for, under the id that its node proposed it by.
+/// A command of the simulated state machine, and its log encoding: a client's request with the proposal ID that its
+/// node assigned.
 struct RegisterCommand: Hashable, Sendable {
-    /// The level of the cluster's features that compare-and-set needs; programs of level 0 do not know it.
+    /// The cluster feature level that compare-and-set requires; level 0 nodes do not know the command.
     static let compareAndSetLevel: UInt16 = 1
 
     let id: ProposalID
-    /// How far the proposing node had applied the log.
+    /// The proposing node's applied index.
     let basis: UInt64
     let key: UInt64
     let action: Action
 
     enum Action: Hashable, Sendable {
-        /// Done once for each token, however many proposals bring it, as AWS promises of a `ClientRequestToken`.
+        /// Executed once per token, however many proposals carry it, as AWS guarantees for a `ClientRequestToken`.
         case put(UInt64, token: UInt64)
         case compareAndSet(expected: UInt64, new: UInt64)
     }
@@ -26,7 +27,7 @@ struct RegisterCommand: Hashable, Sendable {
 
     private static let byteCount = 49
 
-    /// - Parameter padding: Bytes without meaning at the end, to make entries of many sizes.
+    /// - Parameter padding: The number of filler bytes to append, to vary entry sizes.
     func encoded(padding: Int) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(Self.byteCount + padding)
@@ -48,7 +49,7 @@ struct RegisterCommand: Hashable, Sendable {
         self.action = action
     }
 
-    /// - Returns: Nil when a program of this feature level does not know such a command.
+    /// - Returns: Nil if a node at this feature level does not know the command.
     init?(_ bytes: [UInt8], level: UInt16) {
         guard bytes.count >= Self.byteCount else { return nil }
         let (first, second) = (bytes.word(at: 33), bytes.word(at: 41))
@@ -63,13 +64,13 @@ struct RegisterCommand: Hashable, Sendable {
     }
 }
 
-/// Little-endian words in bytes.
+/// Reads and writes little-endian 64-bit words.
 extension [UInt8] {
     mutating func append(word: UInt64) {
         for shift in stride(from: UInt64(0), to: 64, by: 8) { append(UInt8(truncatingIfNeeded: word >> shift)) }
     }
 
-    /// - Precondition: Eight bytes are there.
+    /// - Precondition: Eight bytes are available at `offset`.
     func word(at offset: Int) -> UInt64 {
         var word: UInt64 = 0
         for position in 0..<8 { word |= UInt64(self[offset + position]) << UInt64(8 * position) }

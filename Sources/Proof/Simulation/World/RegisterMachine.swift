@@ -28,10 +28,10 @@ package struct RegisterMachine: Hashable, Sendable {
     private(set) var registers: [Register] = []
     /// Ascending by index.
     private(set) var executed: [Executed] = []
-    private let memory: ProposalMemory
+    private let memory: DeduplicationWindow
 
     /// - Parameter memory: The same on all nodes.
-    init(membership: Membership, memory: ProposalMemory) {
+    init(membership: Membership, memory: DeduplicationWindow) {
         self.membership = MembershipRecord(index: .zero, membership: membership)
         self.memory = memory
     }
@@ -83,7 +83,7 @@ package struct RegisterMachine: Hashable, Sendable {
         case .fresh: reply = act(command.action, on: command.key)
         }
         executed.append(Executed(index: index, id: command.id, reply: reply))
-        let forgotten = memory.forgotten(at: index)
+        let forgotten = memory.forgottenThrough(at: index)
         executed.removeFirst(executed.firstIndex { $0.index > forgotten } ?? 0)
         return .command(command.id, reply, isRepeated: false)
     }
@@ -145,7 +145,7 @@ extension RegisterMachine {
 
     /// - Parameter isStrict: Whether the end must be there; only a planted fault does without.
     /// - Returns: Nil when the bytes are not an image.
-    init?(image bytes: [UInt8], isStrict: Bool = true, memory: ProposalMemory) {
+    init?(image bytes: [UInt8], isStrict: Bool = true, memory: DeduplicationWindow) {
         var reader = WordReader(bytes)
         guard !isStrict || (bytes.count >= 8 && bytes.count % 8 == 0 && bytes.word(at: bytes.count - 8) == Self.trailer) else { return nil }
         self.memory = memory

@@ -62,7 +62,7 @@ package final class SimulatedNode {
     var applyQueue: [ClosedRange<LogIndex>] = []
     var isApplying = false
     var isCheckpointPlanned = false
-    var desk: ClientDesk
+    var desk: ClientRequestTracker
     var timerAt: UInt64?
     var effects = Effects()
 
@@ -78,7 +78,7 @@ package final class SimulatedNode {
     var callsToStart: Int?
 
     init(
-        id: NodeID, position: Int, core: RaftCore, disk: SimulatedDisk, log: NodeLog, machine: RegisterMachine, desk: ClientDesk,
+        id: NodeID, position: Int, core: RaftCore, disk: SimulatedDisk, log: NodeLog, machine: RegisterMachine, desk: ClientRequestTracker,
         founding: Membership, joinGeneration: UInt64, programLevel: UInt16, clock: NodeClock
     ) {
         self.id = id

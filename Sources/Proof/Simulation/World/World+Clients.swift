@@ -1,16 +1,16 @@
 import Raft
 import Requests
 
-/// What clients do: begin, attempt, wait, retry through another node, give up.
+/// Client behaviour: starting operations, waiting, retrying on another node, and giving up.
 extension World {
     func addClient() {
-        clients.append(Client(known: Array(repeating: 0, count: mix.keyCount)))
+        clients.append(Client(knownValues: Array(repeating: 0, count: mix.keyCount)))
         let generation = 0
         push(.client(clients.count - 1, generation: generation), in: rng.around(mix.thinkMean) + mix.electionTimeout)
     }
 
-    /// A client has waited long enough, for its next idea or for an answer.
-    func clientWakes(_ index: Int, _ generation: Int) throws(Finding) {
+    /// Handles a client's timer: retries the current operation after a timeout, or starts the next one.
+    func clientTimerFires(_ index: Int, _ generation: Int) throws(Finding) {
         guard clients[index].generation == generation else { return }
         if clients[index].operation != nil { return try retry(index) }
         if phase == .settling { return wait(index, mix.electionTimeout) }
@@ -27,7 +27,7 @@ extension World {
         if rng.chance(perMille: mix.readPerMille) {
             try begin(index, .get, on: key)
         } else if rng.chance(perMille: mix.compareAndSetPerMille) {
-            try begin(index, .compareAndSet(expected: clients[index].known[key], new: newValue()), on: key)
+            try begin(index, .compareAndSet(expected: clients[index].knownValues[key], new: newValue()), on: key)
         } else {
             try begin(index, .put(newValue()), on: key)
         }
@@ -44,7 +44,7 @@ extension World {
         attempt(operation)
     }
 
-    /// A number that no other value and no other token has.
+    /// Returns a number that is unique among all values and tokens.
     private func newValue() -> UInt64 {
         defer { nextValue += 1 }
         return nextValue
@@ -71,7 +71,8 @@ extension World {
         clients[index].attempts += 1
         wait(index, rng.between(mix.electionTimeout, mix.electionTimeout * 3))
         send(request, for: operation, to: target, in: rng.around(mix.delayMean))
-        // A copy that takes a way of its own, and may come when the client is about something else.
+        // Sometimes send a duplicate with its own target and delay; it may arrive after the client has moved on to
+        // another operation.
         if phase == .safety, mix.duplicatePerMille > 0, rng.chance(perMille: mix.duplicatePerMille) {
             send(request, for: operation, to: rng.below(nodes.count), in: rng.around(rng.one(of: [mix.thinkMean * 3, mix.electionTimeout * 5])))
         }
@@ -83,14 +84,15 @@ extension World {
             number: nextAttempt, client: operation.client, operation: operation.number, key: operation.key, request: request,
             generation: clients[operation.client].generation, node: node)
         nextAttempt += 1
-        if !isLostOnTheWay { push(.request(slot: requests.put(attempt)), in: delay) }
+        if !shouldDropClientMessage { push(.request(slot: requests.put(attempt)), in: delay) }
     }
 
-    var isLostOnTheWay: Bool {
+    var shouldDropClientMessage: Bool {
         phase == .safety && mix.clientDropPerMille > 0 && rng.chance(perMille: mix.clientDropPerMille)
     }
 
-    /// Mostly where the last attempt did well or was sent; otherwise any node that may be there.
+    /// Usually picks the node of the last attempt, and otherwise a random one. In the liveness phase, picks only healed
+    /// nodes.
     private func chooseTarget(_ index: Int) -> Int {
         if let target = clients[index].target, rng.chance(perMille: 800), survivors.isEmpty || survivors.contains(target) { return target }
         if !survivors.isEmpty { return rng.one(of: survivors) }
@@ -104,7 +106,7 @@ extension World {
         attempt(history[number])
     }
 
-    // MARK: Ends
+    // MARK: Completion
 
     private func giveUp(_ index: Int) throws(Finding) {
         guard let number = clients[index].operation else { return }
@@ -118,24 +120,24 @@ extension World {
         history[number].end = now
         history[number].outcome = outcome
         history[number].proposal = attempt?.proposal
-        learn(index, outcome, history[number])
+        updateClientState(index, outcome, history[number])
         clients[index].operation = nil
         note { "client \(index) finishes \(self.history[number])" }
         try observer.finished(history[number], in: self)
         wait(index, rng.around(mix.thinkMean) + Interval(nanoseconds: 1_000))
     }
 
-    private func learn(_ index: Int, _ outcome: ClientOperation.Outcome, _ operation: ClientOperation) {
+    private func updateClientState(_ index: Int, _ outcome: ClientOperation.Outcome, _ operation: ClientOperation) {
         let isFresh = phase == .liveness && operation.begin >= livenessBegin
         switch outcome {
         case .read(let value):
-            clients[index].known[Int(operation.key)] = value
+            clients[index].knownValues[Int(operation.key)] = value
             if isFresh { clients[index].freshReads += 1 }
         case .mismatch(let value):
-            clients[index].known[Int(operation.key)] = value
+            clients[index].knownValues[Int(operation.key)] = value
             if isFresh { clients[index].freshWrites += 1 }
         case .written:
-            clients[index].known[Int(operation.key)] = operation.value ?? 0
+            clients[index].knownValues[Int(operation.key)] = operation.value ?? 0
             if isFresh { clients[index].freshWrites += 1 }
         case .unknown, .failed: break
         }
@@ -151,12 +153,13 @@ extension World {
             coverage.mark(.writeAnswered)
             try finish(index, .written, by: answer.attempt)
         case .reply(.mismatch(let value)):
-            // Another attempt may have written before, or may do so later.
-            let isAlone = clients[index].openAttempts == 1
-            coverage.mark(isAlone ? .writeAnswered : .writeUnknown)
-            try finish(index, isAlone ? .mismatch(value) : .unknown, by: answer.attempt)
+            // The mismatch is conclusive only for a sole attempt: another one may have written earlier, or may write
+            // later.
+            let isOnlyAttempt = clients[index].openAttempts == 1
+            coverage.mark(isOnlyAttempt ? .writeAnswered : .writeUnknown)
+            try finish(index, isOnlyAttempt ? .mismatch(value) : .unknown, by: answer.attempt)
         case .reply(.expired), .failure(.outcomeUnknown), .connectionBroken: try attemptFailed(answer, isOpen: true)
-        case .failure, .nobodyThere: try attemptFailed(answer, isOpen: false)
+        case .failure, .connectionRefused: try attemptFailed(answer, isOpen: false)
         }
     }
 
@@ -166,7 +169,7 @@ extension World {
         if case .write = answer.attempt.request { coverage.mark(isOpen ? .writeUnknown : .writeRefused) } else { coverage.mark(.readFailed) }
         guard clients[index].generation == answer.attempt.generation else { return }
         if case .failure(.needsUpgrade) = answer.content { return try giveUp(index) }
-        // Not at once: there may be no leader for a while. The timer that comes retries.
+        // Back off, since there may be no leader for a while. The timer triggers the retry.
         wait(index, rng.around(Interval(nanoseconds: mix.electionTimeout.nanoseconds / 4)) + Interval(nanoseconds: 1_000))
     }
 }

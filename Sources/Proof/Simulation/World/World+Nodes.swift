@@ -28,7 +28,7 @@ extension World {
             let node = SimulatedNode(
                 id: id, position: nodes.count,
                 core: try makeCore(id: id, life: 1, level: level, joinGeneration: joinGeneration, recovered: merge(recovered, machine, founding), clock: clock),
-                disk: disk, log: log, machine: machine, desk: ClientDesk(mix, applied: machine.applied.index), founding: founding,
+                disk: disk, log: log, machine: machine, desk: ClientRequestTracker(mix, applied: machine.applied.index), founding: founding,
                 joinGeneration: joinGeneration, programLevel: level, clock: clock)
             nodes.append(node)
             network.grow(to: nodes.count)
@@ -84,8 +84,8 @@ extension World {
                 node.checkpoints.keepLast()
             }
         }
-        if cause == .stopped { try dismissClients(of: node) }
-        breakClients(of: node)
+        if cause == .stopped { try failPendingRequests(of: node) }
+        breakClientConnections(of: node)
         node.condition = cause == .stopped ? .stopped : .down
         note { "node \(node.id) crashes: \(cause)" }
         node.forgetProcess()
@@ -162,7 +162,7 @@ extension World {
                 id: node.id, life: node.life, level: node.programLevel, joinGeneration: node.joinGeneration,
                 recovered: withStaging(recovered, of: node), clock: node.clock)
             node.core = core
-            node.desk = ClientDesk(mix, applied: core.applied)
+            node.desk = ClientRequestTracker(mix, applied: core.applied)
         } catch {
             return try cannotStart(node, "\(error)")
         }

@@ -1,21 +1,22 @@
 import Raft
 import Requests
 
-/// What a node does for its clients, in the steps of a real node's threads. What it decides on the way is decided by ``ClientDesk``.
+/// Serves simulated clients in the same steps as a real node's threads. The components in ``ClientRequestTracker`` make
+/// the decisions.
 extension World {
-    // MARK: Threads of clients
+    // MARK: Request threads
 
     func requestArrives(_ slot: Int) throws(Finding) {
         let attempt = requests.peek(slot)
         let node = nodes[attempt.node]
         guard node.isRunning else {
             _ = requests.take(slot)
-            return send(.nobodyThere, to: attempt)
+            return send(.connectionRefused, to: attempt)
         }
         if postpone(.request(slot: slot), for: node) { return }
         _ = requests.take(slot)
         node.desk.unanswered += 1
-        planSweep(node)
+        scheduleSweep(node)
         let deadline = node.clock.reading(at: now) + mix.requestTime
         switch attempt.request {
         case .read:
@@ -43,7 +44,7 @@ extension World {
         try wake(node, node.desk.new.add(id, deadline: deadline), for: attempt)
     }
 
-    private func wake(_ node: SimulatedNode, _ added: NewRequests<Attempt>.Added, for attempt: Attempt) throws(Finding) {
+    private func wake(_ node: SimulatedNode, _ added: NewRequests<Attempt>.AddResult, for attempt: Attempt) throws(Finding) {
         switch added {
         case .first: push(.takeRequests(node: node.position, life: node.life), in: rng.around(Interval(nanoseconds: 50_000)))
         case .more: break
@@ -65,7 +66,7 @@ extension World {
         let batch = node.desk.new.take()
         node.desk.attempts.add(batch.proposals)
         try proposeGathered(node)
-        try ask(batch.reads, at: node)
+        try submitReads(batch.reads, at: node)
     }
 
     func proposeGathered(_ node: SimulatedNode) throws(Finding) {
@@ -77,17 +78,17 @@ extension World {
         try step(node, .propose(proposals))
     }
 
-    private func ask(_ reads: [ClientRead<Attempt>], at node: SimulatedNode) throws(Finding) {
+    private func submitReads(_ reads: [ClientRead<Attempt>], at node: SimulatedNode) throws(Finding) {
         guard !reads.isEmpty, node.isRunning else { return }
         let ticket = node.desk.nextTicket()
-        node.desk.reads.ask(reads, under: ticket, at: node.clock.reading(at: now))
+        node.desk.reads.add(reads, under: ticket, at: node.clock.reading(at: now))
         try step(node, .read([ticket]))
     }
 
     func conclude(_ result: ProposalResult, at node: SimulatedNode) throws(Finding) {
         markResult(result)
         switch node.desk.attempts.conclude(result, applied: node.desk.applied) {
-        case .mayBeInLog(let id)?: node.desk.proposals.mayBeInLog(id)
+        case .mayBeInLog(let id)?: node.desk.proposals.markMayBeInLog(id)
         case .refused(let id, let failure)?: try giveUp(id, failure, at: node)
         case nil: break
         }
@@ -111,7 +112,7 @@ extension World {
         if let moment = node.desk.reads.currentAsOf { try observer.isCurrent(node, asOf: moment, in: self) }
     }
 
-    /// The driver hears how far the state machine is.
+    /// Notifies the driver of the state machine's applied index.
     func applierAdvanced(_ node: SimulatedNode) throws(Finding) {
         let applied = node.machine.applied.index
         guard applied > node.desk.applied else { return }
@@ -121,7 +122,7 @@ extension World {
         if node.isRunning { try completeReads(node) }
     }
 
-    /// The driver hears that an image took the place of the state.
+    /// Notifies the driver that a snapshot has replaced the state.
     func installed(_ image: SnapshotImage, at node: SimulatedNode) throws(Finding) {
         node.desk.applied = image.last.index
         node.desk.attempts.applied(image.last.index)
@@ -129,35 +130,35 @@ extension World {
         if node.isRunning { try completeReads(node) }
     }
 
-    /// Somebody leads: what was refused is asked again.
-    func askParked(_ node: SimulatedNode) throws(Finding) {
+    /// Retries refused proposals and reads if a leader is known.
+    func retryParked(_ node: SimulatedNode) throws(Finding) {
         guard node.isRunning, node.core.leader != nil else { return }
-        node.desk.attempts.askAgain()
+        node.desk.attempts.retryParked()
         try proposeGathered(node)
-        if node.isRunning { try ask(node.desk.reads.takeParked(), at: node) }
+        if node.isRunning { try submitReads(node.desk.reads.takeParked(), at: node) }
     }
 
-    // MARK: Now and then
+    // MARK: Periodic sweeps
 
-    /// Only while somebody waits, so that runs are not full of sweeps.
-    func planSweep(_ node: SimulatedNode) {
-        guard !node.desk.isSweepPlanned, node.desk.unanswered > 0 else { return }
-        node.desk.isSweepPlanned = true
+    /// Schedules a sweep only while a request is unanswered, so that sweeps do not dominate a run.
+    func scheduleSweep(_ node: SimulatedNode) {
+        guard !node.desk.isSweepScheduled, node.desk.unanswered > 0 else { return }
+        node.desk.isSweepScheduled = true
         push(.sweep(node: node.position, life: node.life), in: Interval(nanoseconds: mix.electionTimeout.nanoseconds / 5))
     }
 
     func sweepRequests(_ node: SimulatedNode) throws(Finding) {
         let desk = node.desk
         let clock = node.clock.reading(at: now)
-        desk.isSweepPlanned = false
+        desk.isSweepScheduled = false
         for (id, isInFlight) in desk.attempts.takeOverdue(at: clock) { try giveUp(id, .unavailable, isInFlight: isInFlight, at: node) }
         for read in desk.reads.takeOverdue(at: clock) { try answer(read.client, .failure(.unavailable), by: node) }
         desk.attempts.release()
-        try askParked(node)
+        try retryParked(node)
         try proposeGathered(node)
         guard node.isRunning else { return }
         try observer.swept(node, in: self)
-        planSweep(node)
+        scheduleSweep(node)
     }
 
     private func giveUp(_ id: ProposalID, _ refusal: ProposalFailure, isInFlight: Bool = false, at node: SimulatedNode) throws(Finding) {
@@ -168,7 +169,7 @@ extension World {
 
     // MARK: Answers
 
-    /// The apply thread met a proposal in the log.
+    /// Called when the apply thread applies a proposal; answers its client if that client is waiting on this node.
     func answerProposer(_ node: SimulatedNode, _ result: ApplyResult) throws(Finding) {
         guard case .command(let id, let reply, let isRepeated) = result else { return }
         if isRepeated { coverage.mark(.proposalRepeated) }
@@ -185,21 +186,21 @@ extension World {
             switch content {
             case .reply(let reply): try observer.answered(id, .success(reply), by: node, in: self)
             case .failure(let failure): try observer.answered(id, .failure(failure), by: node, in: self)
-            case .value, .connectionBroken, .nobodyThere: preconditionFailure("no node says this to a proposer")
+            case .value, .connectionBroken, .connectionRefused: preconditionFailure("no node says this to a proposer")
             }
         }
         send(content, to: attempt)
     }
 
     private func send(_ content: Answer.Content, to attempt: Attempt) {
-        if isLostOnTheWay { return }
+        if shouldDropClientMessage { return }
         push(.reply(slot: replies.put(Answer(attempt: attempt, content: content))), in: rng.around(mix.delayMean))
     }
 
-    // MARK: Ends
+    // MARK: Shutdown and crashes
 
-    /// The process ends in order, and tells its clients what it knows.
-    func dismissClients(of node: SimulatedNode) throws(Finding) {
+    /// Handles a graceful shutdown: fails every pending request with what the node knows of its outcome.
+    func failPendingRequests(of node: SimulatedNode) throws(Finding) {
         let desk = node.desk
         desk.new.close()
         coverage.mark(.clientsDismissed)
@@ -209,14 +210,14 @@ extension World {
         for (attempt, failure) in writes.sorted(by: { $0.client.number < $1.client.number }) { try answer(attempt, .failure(failure), by: node) }
     }
 
-    /// The process is gone. Some clients see their connection break, the others hear nothing.
-    func breakClients(of node: SimulatedNode) {
+    /// Handles a crash: some clients see their connection break, and the others get no response.
+    func breakClientConnections(of node: SimulatedNode) {
         let desk = node.desk
         let reads = desk.new.take().reads + desk.reads.takeAll()
         let writes = desk.proposals.giveUpAll(.stopping, inFlight: [])
         for attempt in inOrder(reads.map(\.client) + writes.map(\.client)) where rng.chance(perMille: 500) { send(.connectionBroken, to: attempt) }
     }
 
-    /// They come out of hash tables.
+    /// Sorts attempts for determinism, since they come from hash tables.
     private func inOrder(_ attempts: [Attempt]) -> [Attempt] { attempts.sorted { $0.number < $1.number } }
 }

@@ -20,7 +20,7 @@ extension World {
         if hasNewLeader {
             // A node that repairs its log confirms no leader. Clients seldom come in the short time of a repair, so somebody always asks.
             if node.core.role == .recovering { try step(node, .read([Self.repairTicket])) }
-            try askParked(node)
+            try retryParked(node)
         }
         try proposeGathered(node)
     }
@@ -128,10 +128,10 @@ extension World {
         switch reason {
         case .violation(let violation): throw finding("a core halted", node, "\(violation)")
         case .storage:
-            try dismissClients(of: node)
+            try failPendingRequests(of: node)
             try crash(node, .storage(drawCrashMode()))
         case .retired:
-            try dismissClients(of: node)
+            try failPendingRequests(of: node)
             coverage.mark(.nodeRetired)
             node.condition = .retired
             node.forgetProcess()

@@ -103,7 +103,7 @@ package final class World {
         case .deliver(let slot): try arrive(slot)
         case .request(let slot): try requestArrives(slot)
         case .reply(let slot): try answerArrives(slot)
-        case .client(let client, let generation): try clientWakes(client, generation)
+        case .client(let client, let generation): try clientTimerFires(client, generation)
         case .timer(let position, let life):
             guard let node = live(position, life, what), node.timerAt.map({ $0 <= now.nanoseconds }) ?? false else { return }
             node.timerAt = nil

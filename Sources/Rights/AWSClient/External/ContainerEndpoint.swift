@@ -5,7 +5,8 @@ internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
 
-/// The container credentials endpoint, as the agent serves it. Only loopback is dialed: without a proxy, a resolver or redirects.
+/// A client for the container credentials endpoint that the agent serves. Connects only to loopback, without a proxy,
+/// DNS or redirects.
 package struct ContainerEndpoint: Equatable, Sendable {
     private static let scheme = "http://"
     private static let timeout = TimeAmount.seconds(10)
@@ -16,10 +17,10 @@ package struct ContainerEndpoint: Equatable, Sendable {
 
     var subject: String { "the container endpoint \(Self.scheme)\(address)" }
 
-    /// Nil if no variable names an endpoint.
+    /// Returns nil if no environment variable names an endpoint.
     init?(_ variable: (String) -> String?) throws(CommandFailure) {
         let advice = "conclave asks only an endpoint on loopback, such as that of 'conclave agent'"
-        // In botocore it wins over the full URI.
+        // In botocore, the relative URI takes precedence over the full URI.
         guard variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") == nil else {
             throw CommandFailure(description: "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI is not supported: \(advice); unset it, or give a profile")
         }
@@ -34,27 +35,27 @@ package struct ContainerEndpoint: Equatable, Sendable {
         self.target = (target.hasPrefix("/") ? "" : "/") + target
     }
 
-    func answer() async throws(ClientFailure) -> SecretBytes {
+    func fetch() async throws(ClientFailure) -> SecretBytes {
         var head = HTTPRequestHead(version: .http1_1, method: .GET, uri: target, headers: ["host": address.description])
         if let token = try Self.token() { head.headers.add(name: "authorization", value: token) }
-        let answer: ClusterAnswer
+        let answer: ClientResponse
         do { answer = try await send(head) } catch {
             let reason = error is HTTPParserError ? "it does not speak HTTP" : ClientFailure.reason(error, advice: "")
-            throw ClientFailure("no answer from \(subject): \(reason); check that the agent runs", mayPass: true)
+            throw ClientFailure("no answer from \(subject): \(reason); check that the agent runs", isRetryable: true)
         }
         guard answer.status == 200 else {
             let advice = [401, 403].contains(answer.status) ? "check AWS_CONTAINER_AUTHORIZATION_TOKEN or its _FILE" : "see the agent's log"
-            throw ClientFailure("\(subject) answers with status \(answer.status); \(advice)", mayPass: answer.status >= 500 || answer.status == 429)
+            throw ClientFailure("\(subject) answers with status \(answer.status); \(advice)", isRetryable: answer.status >= 500 || answer.status == 429)
         }
         return answer.body
     }
 
-    /// Read anew each time: an agent that restarts may write another.
+    /// Rereads the token each time, since a restarted agent may write a new one.
     private static func token() throws(ClientFailure) -> String? {
-        var token = Variables.text("AWS_CONTAINER_AUTHORIZATION_TOKEN")
-        if let file = Variables.text("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE") {
+        var token = EnvironmentVariables.text("AWS_CONTAINER_AUTHORIZATION_TOKEN")
+        if let file = EnvironmentVariables.text("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE") {
             do throws(CommandFailure) { token = try TextFile.read(file).trimmed } catch {
-                throw ClientFailure("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: \(error.description)", mayPass: true)
+                throw ClientFailure("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: \(error.description)", isRetryable: true)
             }
         }
         guard token?.utf8.allSatisfy({ (0x20..<0x7f).contains($0) }) ?? true else {
@@ -63,20 +64,20 @@ package struct ContainerEndpoint: Equatable, Sendable {
         return token
     }
 
-    private func send(_ head: HTTPRequestHead) async throws -> ClusterAnswer {
+    private func send(_ head: HTTPRequestHead) async throws -> ClientResponse {
         let socket = try SocketAddress(ipAddress: address.host.lowercased() == "localhost" ? "127.0.0.1" : address.host, port: Int(address.port))
         let bootstrap = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connectTimeout(Self.timeout).channelInitializer { channel in
             channel.eventLoop.makeCompletedFuture {
                 let pipeline = channel.pipeline.syncOperations
                 try pipeline.addHTTPClientHandlers()
                 try pipeline.addHandler(NIOHTTPClientResponseAggregator(maxContentLength: ExternalCredentials.byteCountMax))
-                try pipeline.addHandler(ExchangeHandler(ready: nil, answerTimeout: Self.timeout))
+                try pipeline.addHandler(OutgoingRequestHandler(ready: nil, answerTimeout: Self.timeout))
             }
         }
         let channel = try await bootstrap.connect(to: socket).get()
         defer { channel.close(promise: nil) }
-        let answer = channel.eventLoop.makePromise(of: ClusterAnswer.self)
-        channel.writeAndFlush(Exchange(head: head, body: ByteBuffer(), answer: answer)).whenFailure { answer.fail($0) }
+        let answer = channel.eventLoop.makePromise(of: ClientResponse.self)
+        channel.writeAndFlush(OutgoingRequest(head: head, body: ByteBuffer(), answer: answer)).whenFailure { answer.fail($0) }
         return try await answer.futureResult.get()
     }
 }

@@ -5,7 +5,7 @@ internal import JSON
 internal import Keyring
 internal import Telemetry
 
-/// Credentials that another program hands out. The agent never asks for them: it would call itself.
+/// Credentials provided by another program. The agent never uses this source, since it would call itself.
 package enum ExternalCredentials: Equatable, Sendable {
     case process(CredentialProcess)
     case container(ContainerEndpoint)
@@ -14,39 +14,41 @@ package enum ExternalCredentials: Equatable, Sendable {
 
     func fetch() async throws(ClientFailure) -> AccessCredentials {
         switch self {
-        case .process(let process): try Self.read(try await process.output(), from: process.subject, isOfProcess: true)
-        case .container(let endpoint): try Self.read(try await endpoint.answer(), from: endpoint.subject, isOfProcess: false)
+        case .process(let process): try Self.parse(try await process.output(), from: process.subject, isFromProcess: true)
+        case .container(let endpoint): try Self.parse(try await endpoint.fetch(), from: endpoint.subject, isFromProcess: false)
         }
     }
 
-    /// No error quotes the text.
-    private static func read(_ text: SecretBytes, from subject: String, isOfProcess: Bool) throws(ClientFailure) -> AccessCredentials {
+    /// Parses the credentials JSON. Errors never quote the input.
+    private static func parse(_ text: SecretBytes, from subject: String, isFromProcess: Bool) throws(ClientFailure) -> AccessCredentials {
         func member(_ name: String, of json: JSONValue) throws(ClientFailure) -> String? {
             guard let value = json[name], value.kind != .null, value.text != "" else { return nil }
             guard let text = value.text, text.isVisibleASCII else { throw ClientFailure("\(subject) gave an invalid \(name)") }
             return text
         }
         guard let json = try? JSONReader.read(text.bytes, secretMembers: ["SecretAccessKey"]), let id = try member("AccessKeyId", of: json),
-            case .secret(let secret)? = json["SecretAccessKey"], secret.count > 0, !isOfProcess || json["Version"]?.integer(in: 1...1) != nil
-        else { throw ClientFailure("\(subject) gave no JSON object with \(isOfProcess ? "Version 1, " : "")AccessKeyId and SecretAccessKey") }
+            case .secret(let secret)? = json["SecretAccessKey"], secret.count > 0, !isFromProcess || json["Version"]?.integer(in: 1...1) != nil
+        else { throw ClientFailure("\(subject) gave no JSON object with \(isFromProcess ? "Version 1, " : "")AccessKeyId and SecretAccessKey") }
         var credentials = AccessCredentials(
-            accessKeyID: id, secret: secret, sessionToken: try member(isOfProcess ? "SessionToken" : "Token", of: json))
+            accessKeyID: id, secret: secret, sessionToken: try member(isFromProcess ? "SessionToken" : "Token", of: json))
         if let time = try member("Expiration", of: json) {
-            guard let expiry = LoginToken.seconds(time) else { throw ClientFailure("\(subject) gave an Expiration that is not in RFC 3339") }
+            guard let expiry = LoginToken.parseTime(time) else { throw ClientFailure("\(subject) gave an Expiration that is not in RFC 3339") }
             credentials.expiry = expiry
         }
-        guard credentials.isGood(at: WallClock.seconds) else {
+        guard credentials.isValid(at: WallClock.seconds) else {
             throw ClientFailure("\(subject) gave expired credentials; renew them there, or check the clock of this machine")
         }
         return credentials
     }
 }
 
-extension ClientSource {
-    /// Goes on in botocore's order where no other source has a key: the profile's `credential_process`, then the container endpoint.
+extension ClientSettingsSource {
+    /// If no other source has a key, continues in botocore's order: the profile's `credential_process`, then the
+    /// container endpoint.
     ///
-    /// - Throws: ``CommandFailure`` if AWS's tools would use a source that this program lacks. Skipping it would choose another identity.
-    func withExternalCredentials() throws(CommandFailure) -> ClientSource {
+    /// - Throws: ``CommandFailure`` if AWS's tools would use a source that this program does not support, since
+    ///   skipping it would select a different identity.
+    func withExternalCredentials() throws(CommandFailure) -> ClientSettingsSource {
         var source = self
         switch try? ClientIdentity(self) {
         case .variables?, .webIdentity?, .external?: return self
@@ -58,9 +60,9 @@ extension ClientSource {
         if let path = try? credentialsFile() {
             var status = stat()
             if stat(path, &status) == 0 ? status.st_mode & S_IFMT == S_IFREG : errno != ENOENT && errno != ENOTDIR {
-                // A file that cannot be read, or has half a key, gets its own error later.
+                // An unreadable file or an incomplete key is reported later, with its own error.
                 guard let text = try? PrivateFile.read(path), CredentialsFile.credentials(of: name, in: text) == nil else { return self }
-                stored = SharedConfig(TextForm.ascii(text).revealed).values(in: name)
+                stored = SharedConfig(TextEncoding.ascii(text).revealed).values(in: name)
                 guard stored?["aws_access_key_id"] == nil else { return self }
             }
         }
@@ -76,7 +78,7 @@ extension ClientSource {
             source.external = .process(try CredentialProcess(command, profile: name, fileVariable: fileVariable))
             source.login = try? LoginProfile(self)
         } else if configured != nil || stored != nil || (name == "default" && flags["shared-credentials-file"] == nil) {
-            // A mistyped profile or file must not lead to the container's identity.
+            // A mistyped profile or file name must not fall back to the container's identity.
             source.external = try ContainerEndpoint(variable).map { .container($0) }
         }
         return source
@@ -90,7 +92,7 @@ extension ClientSource {
         let keys =
             ["web_identity_token_file", "role_arn", "sso_session", "sso_account_id", "sso_role_name"] + (hasProcess ? [] : ["aws_access_key_id"])
         guard let key = keys.first(where: { values[$0] != nil }) else { return }
-        let word = (try? SharedConfig.profileName(profile)) ?? profile.asOneLine.forShell
+        let word = (try? SharedConfig.profileName(profile)) ?? profile.asOneLine.shellQuoted
         throw CommandFailure(
             description: "the profile \(word) has \(key), which conclave does not support in AWS's configuration; use a second profile with: "
                 + "credential_process = aws configure export-credentials --format process --profile \(word)")

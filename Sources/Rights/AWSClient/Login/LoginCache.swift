@@ -1,9 +1,11 @@
 internal import Crypto
 internal import Keyring
 
-/// The file of one session, shared with the AWS CLI and the SDKs. It has the refresh token and its key in clear, as they require.
+/// The cache file of one session, shared with the AWS CLI and SDKs. It stores the refresh token and its key in
+/// plaintext, as they require.
 ///
-/// Those programs take no lock. That is safe because every writer replaces the whole file, and an old refresh token stays good.
+/// Those programs take no lock. That is safe because every writer replaces the whole file, and an old refresh token
+/// stays valid.
 package struct LoginCache: Sendable {
     private static let readAttemptsMax = 3
 
@@ -24,7 +26,7 @@ package struct LoginCache: Sendable {
                 guard PrivateFile.exists(path) else { return nil }
                 throw ClientFailure("\(error)")
             }
-            // Some SDKs write the file in place.
+            // Retry, since some SDKs write the file in place and it may be incomplete.
             try? await Task.sleep(for: .milliseconds(50))
         }
         throw ClientFailure("the cached session in '\(path)' is damaged; \(advice)")
@@ -32,16 +34,16 @@ package struct LoginCache: Sendable {
 
     package func write(_ token: LoginToken) async throws {
         try SharedFolder.create(directory)
-        try await SharedFolder.whileLocked(directory) { try PrivateFile.write(token.cached.bytes, to: path) }
+        try await SharedFolder.withLock(directory) { try PrivateFile.write(token.cacheFileContent.bytes, to: path) }
     }
 
-    /// Writes a renewed token, unless the person has signed out or signed in again meanwhile.
+    /// Writes a renewed token, unless the user has signed out or signed in again meanwhile.
     func update(_ token: LoginToken) async throws {
-        try await SharedFolder.whileLocked(directory) {
+        try await SharedFolder.withLock(directory) {
             guard LoginToken(cached: try PrivateFile.read(path))?.key.x == token.key.x else { return }
-            try PrivateFile.write(token.cached.bytes, to: path)
+            try PrivateFile.write(token.cacheFileContent.bytes, to: path)
         }
     }
 
-    package func remove() async throws { try await SharedFolder.whileLocked(directory) { try PrivateFile.remove(path) } }
+    package func remove() async throws { try await SharedFolder.withLock(directory) { try PrivateFile.remove(path) } }
 }

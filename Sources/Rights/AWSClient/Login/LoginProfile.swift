@@ -2,10 +2,10 @@ package import CommandLine
 internal import Glibc
 internal import Keyring
 
-/// A profile of AWS's configuration file, as `aws login` and `conclave login` use it.
+/// A profile in the AWS configuration file, as used by `aws login` and `conclave login`.
 package struct LoginProfile: Equatable, Sendable {
-    /// With any of these, AWS's tools take other credentials than those of a sign-in, or refuse to sign in.
-    private static let otherCredentials = [
+    /// If any of these keys is set, AWS's tools use other credentials than the sign-in session's, or refuse to sign in.
+    private static let conflictingKeys = [
         "aws_access_key_id", "credential_process", "role_arn", "sso_account_id", "sso_role_name", "sso_session", "web_identity_token_file",
     ]
     private static let settings = ["endpoint-url": "endpoint_url", "region": "region", "ca-bundle": "ca_bundle"]
@@ -17,8 +17,8 @@ package struct LoginProfile: Equatable, Sendable {
     package let values: [String: String]?
     private let credentialsFile: String
 
-    /// Reads the profile that the settings name, or else `default`.
-    package init(_ source: ClientSource) throws(CommandFailure) {
+    /// Reads the profile named in the settings, or `default`.
+    package init(_ source: ClientSettingsSource) throws(CommandFailure) {
         name = source.given("profile")?.text ?? "default"
         configFile = try source.expandingHome(source.variable("AWS_CONFIG_FILE") ?? "~/.aws/config")
         cacheDirectory = try source.expandingHome(source.variable("AWS_LOGIN_CACHE_DIRECTORY") ?? "~/.aws/login/cache")
@@ -26,7 +26,7 @@ package struct LoginProfile: Equatable, Sendable {
         values = try Self.config(at: configFile).values(in: SharedConfig.section(ofProfile: name))
     }
 
-    /// As for AWS's tools, what is no regular file is empty.
+    /// Reads a configuration file. As in AWS's tools, anything but a regular file counts as empty.
     package static func config(at path: String) throws(CommandFailure) -> SharedConfig {
         var status = stat()
         return SharedConfig(stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG ? try TextFile.read(path) : "")
@@ -34,25 +34,25 @@ package struct LoginProfile: Equatable, Sendable {
 
     package subscript(_ key: String) -> String? { values?[key].flatMap { $0.isEmpty ? nil : $0 } }
 
-    /// The cache of the session; nil before the first sign-in.
+    /// The session's cache file; nil before the first sign-in.
     package var cache: LoginCache? { self["login_session"].map { LoginCache(session: $0, directory: cacheDirectory) } }
 
-    /// Where the profile has credentials of another kind, in words.
+    /// Describes where the profile has another kind of credentials, if it has any.
     package var conflict: String? {
-        if let key = Self.otherCredentials.first(where: { self[$0] != nil }) { return "\(key) in '\(configFile)'" }
+        if let key = Self.conflictingKeys.first(where: { self[$0] != nil }) { return "\(key) in '\(configFile)'" }
         let key = (try? PrivateFile.read(credentialsFile)).flatMap { CredentialsFile.credentials(of: name, in: $0) }
         return key.map { _ in "a key in '\(credentialsFile)'" }
     }
 
-    /// The end of a sentence about a session that is missing or over.
+    /// Sign-in advice to append to a message about a missing or ended session.
     package var advice: String {
-        let word = (try? SharedConfig.profileName(name)) ?? name.asOneLine.forShell
+        let word = (try? SharedConfig.profileName(name)) ?? name.asOneLine.shellQuoted
         return "run 'conclave login --profile \(word)' or 'aws login --profile \(word)'"
     }
 
-    /// - Parameter setting: By its name among the flags.
-    package func given(_ setting: String) -> Given? {
+    /// - Parameter setting: The setting's flag name, such as `endpoint-url`.
+    package func rawSetting(_ setting: String) -> RawSetting? {
         guard let key = Self.settings[setting], let text = self[key] else { return nil }
-        return Given(text: text, origin: "\(key) of the profile \(name.asOneLine) in '\(configFile)'")
+        return RawSetting(text: text, origin: "\(key) of the profile \(name.asOneLine) in '\(configFile)'")
     }
 }

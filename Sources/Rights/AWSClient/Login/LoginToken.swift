@@ -6,7 +6,7 @@ internal import JSON
 internal import NIOCore
 internal import TLS
 
-/// A session of `aws login`: its credentials, and what renews them.
+/// An `aws login` session: its credentials, and the token and key that renew them.
 package struct LoginToken: Sendable {
     static let secretMembers = ["secretAccessKey", "refreshToken", "dpopKey"]
 
@@ -14,7 +14,7 @@ package struct LoginToken: Sendable {
     let clientID: String
     let refreshToken: SecretBytes
     let key: ES256Key
-    /// The file's content, with the members that only other programs know.
+    /// The cache file's content, including members that only other programs use.
     private let members: [JSONMember]
 
     init?(cached text: SecretBytes) {
@@ -22,16 +22,16 @@ package struct LoginToken: Sendable {
         self.init(members)
     }
 
-    /// From the answer to an authorization code.
+    /// Creates a token from the response to an authorization code grant.
     init?(answer: JSONValue, clientID: String, key: ES256Key, at now: Int64) {
         guard let idToken = answer["idToken"], let pem = try? key.pem(), let subject = Self.claim("sub", of: idToken), subject.isVisibleASCII
         else { return nil }
         let arn = subject.split(separator: ":", omittingEmptySubsequences: false)
         guard arn.count >= 6, arn[0] == "arn" else { return nil }
-        let lasting: KeyValuePairs<String, JSONValue> = [
+        let fixedMembers: KeyValuePairs<String, JSONValue> = [
             "tokenType": answer["tokenType"] ?? .string("aws_sigv4"), "clientId": .string(clientID), "idToken": idToken, "dpopKey": .secret(pem),
         ]
-        self.init(lasting.map(JSONMember.init), answer: answer, account: .string(String(arn[4])), at: now)
+        self.init(fixedMembers.map(JSONMember.init), answer: answer, account: .string(String(arn[4])), at: now)
     }
 
     private init?(_ old: [JSONMember], answer: JSONValue, account: JSONValue, at now: Int64) {
@@ -48,20 +48,20 @@ package struct LoginToken: Sendable {
         let all = JSONValue.object(members)
         guard let access = all["accessToken"], let id = access["accessKeyId"]?.text, case .secret(let secret)? = access["secretAccessKey"],
             let token = access["sessionToken"]?.text, id.isVisibleASCII, token.isVisibleASCII,
-            let expiry = access["expiresAt"]?.text.flatMap(Self.seconds), let clientID = all["clientId"]?.text,
+            let expiry = access["expiresAt"]?.text.flatMap(Self.parseTime), let clientID = all["clientId"]?.text,
             case .secret(let refreshToken)? = all["refreshToken"], case .secret(let pem)? = all["dpopKey"], let key = try? ES256Key(pem: pem)
         else { return nil }
         credentials = AccessCredentials(accessKeyID: id, secret: secret, sessionToken: token, expiry: expiry)
         (self.clientID, self.refreshToken, self.key, self.members) = (clientID, refreshToken, key, members)
     }
 
-    /// With the credentials of the answer to a refresh token.
+    /// Returns the token updated with the response to a refresh token grant.
     func renewed(by answer: JSONValue, at now: Int64) -> LoginToken? {
         LoginToken(members, answer: answer, account: JSONValue.object(members)["accessToken"]?["accountId"] ?? .null, at: now)
     }
 
-    /// The content of its file.
-    var cached: SecretBytes {
+    /// The content of the token's cache file.
+    var cacheFileContent: SecretBytes {
         var json = JSONWriter(capacity: 8_192)
         JSONValue.object(members).write(to: &json)
         let text = json.finish()
@@ -69,24 +69,25 @@ package struct LoginToken: Sendable {
         return SecretBytes(copying: text.readableBytesSpan)
     }
 
-    /// The ARN that a profile names the session by.
+    /// The ARN by which a profile refers to the session.
     package var session: String? { Self.claim("sub", of: JSONValue.object(members)["idToken"]) }
 
-    /// The public URL of the cluster that began the session.
+    /// The public URL of the cluster that issued the session.
     var issuer: String? { Self.claim("iss", of: JSONValue.object(members)["idToken"]) }
 
-    /// Whether the person has signed in to AWS itself.
-    package var isOfAWS: Bool { issuer.map { AWSHost.isAWS(HTTPSURL($0)?.endpoint.address.host ?? $0) } ?? false }
+    /// Whether the user signed in to AWS itself.
+    package var isIssuedByAWS: Bool { issuer.map { AWSHost.isAWS(HTTPSURL($0)?.endpoint.address.host ?? $0) } ?? false }
 
-    /// Not verified: the token came from the cluster over TLS, and decides no access.
+    /// Reads a claim without verifying the token, which came from the cluster over TLS and is not used for access
+    /// decisions.
     private static func claim(_ name: String, of idToken: JSONValue?) -> String? {
         guard let parts = idToken?.text?.split(separator: ".", omittingEmptySubsequences: false), parts.count == 3 else { return nil }
         let payload = String(parts[1].prefix { $0 != "=" })
         return Base64URL.decode(payload.utf8.span.bytes).flatMap { try? JSONReader.read($0.span.bytes) }?[name]?.text
     }
 
-    /// RFC 3339. SDKs write it with or without a fraction, and with `Z` or an offset.
-    static func seconds(_ text: String) -> Int64? {
+    /// Parses an RFC 3339 time to Unix seconds. SDKs write it with or without a fraction, and with `Z` or an offset.
+    static func parseTime(_ text: String) -> Int64? {
         let zone = text.dropFirst(19).drop { $0 == "." || $0.isNumber }
         return (try? Date(String(text.prefix(19) + zone), strategy: .iso8601)).map { Int64($0.timeIntervalSince1970) }
     }

@@ -1,11 +1,11 @@
 package import CommandLine
 
-/// The text of the configuration file of AWS's tools, read as Python's `configparser` reads it. An edit leaves all other lines as they are.
+/// The AWS shared configuration file, parsed like Python's `configparser` does. Edits leave all other lines unchanged.
 package struct SharedConfig: Sendable {
     private struct Entry {
         let name: String
         let value: String
-        /// With the indented lines that continue it.
+        /// The entry's line range, including indented continuation lines.
         var lines: Range<Int>
     }
 
@@ -15,7 +15,7 @@ package struct SharedConfig: Sendable {
         var entries: [Entry] = []
     }
 
-    /// Without their line feeds, but with carriage returns.
+    /// The file's lines, without line feeds but with any carriage returns.
     private var lines: [String]
 
     package init(_ text: String) {
@@ -27,15 +27,15 @@ package struct SharedConfig: Sendable {
 
     package static func section(ofProfile name: String) -> String { name == "default" ? name : "profile \(name)" }
 
-    /// A name that needs no quotes in the file or in a shell.
-    package static func profileName(_ text: String) throws(Objection) -> String {
+    /// Validates a profile name, which must need no quoting in the file or in a shell.
+    package static func profileName(_ text: String) throws(InvalidValue) -> String {
         guard text.isVisibleASCII, !text.hasPrefix("-"), text.allSatisfy({ $0.isLetter || $0.isNumber || "-_.@+".contains($0) }) else {
-            throw Objection("is not a name for a profile: use letters, digits and the characters -_.@+")
+            throw InvalidValue("is not a name for a profile: use letters, digits and the characters -_.@+")
         }
         return text
     }
 
-    /// By their names in lower case; nil if there is no such section.
+    /// Returns a section's values by lower-case name, or nil if the section does not exist.
     package func values(in section: String) -> [String: String]? {
         find(section).map { Dictionary($0.entries.map { ($0.name, $0.value) }) { _, last in last } }
     }
@@ -43,19 +43,20 @@ package struct SharedConfig: Sendable {
     /// Whether any section has this setting.
     package func has(_ name: String, value: String) -> Bool { sections.contains { $0.entries.contains { $0.name == name && $0.value == value } } }
 
-    /// Adds the section if there is none.
+    /// Sets a value, adding the section if it does not exist.
     package mutating func set(_ name: String, to value: String, in section: String) {
         guard let found = find(section) else { return append("[\(section)]\n\(name) = \(value)\n") }
         let old = found.entries.last { $0.name == name }
         guard old?.value != value else { return }
         let end = found.entries.last?.lines.upperBound ?? found.line + 1
-        // With less indentation, the new line would take the following ones for its continuation.
-        let model = old?.lines.lowerBound ?? found.entries.last?.lines.lowerBound ?? (end..<lines.count).first { Self.counts(lines[$0]) }
-        let indentation = model.map { String(lines[$0].prefix(while: \.isWhitespace)) } ?? ""
+        // Copy the indentation of a neighbouring line. With less, the following lines would be parsed as continuations
+        // of the new one.
+        let referenceLine = old?.lines.lowerBound ?? found.entries.last?.lines.lowerBound ?? (end..<lines.count).first { Self.hasContent(lines[$0]) }
+        let indentation = referenceLine.map { String(lines[$0].prefix(while: \.isWhitespace)) } ?? ""
         lines.replaceSubrange(old?.lines ?? end..<end, with: ["\(indentation)\(name) = \(value)\(lineEnd)"])
     }
 
-    /// Adds whole sections, after an empty line.
+    /// Appends whole sections, preceded by an empty line.
     package mutating func append(_ sections: String) {
         let isSeparated = lines.last?.trimmed.isEmpty ?? true
         lines += ((isSeparated ? [] : [""]) + SharedConfig(sections).lines).map { [lineEnd] in $0 + lineEnd }
@@ -63,36 +64,37 @@ package struct SharedConfig: Sendable {
 
     private var lineEnd: String { lines.first?.utf8.last == UInt8(ascii: "\r") ? "\r" : "" }
 
-    /// Of two with one name, the last counts.
+    /// If two sections have the same name, the last one wins.
     private func find(_ name: String) -> Section? { sections.last { $0.name == name } }
 
     private var sections: [Section] {
         var sections: [Section] = []
-        var depthOfEntry: Int?
-        for (number, line) in lines.enumerated() where Self.counts(line) {
+        var entryIndentation: Int?
+        for (number, line) in lines.enumerated() where Self.hasContent(line) {
             let (text, depth) = (line.trimmed, line.prefix(while: \.isWhitespace).count)
-            if let depthOfEntry, depth > depthOfEntry, var entry = sections[sections.count - 1].entries.popLast() {
+            if let entryIndentation, depth > entryIndentation, var entry = sections[sections.count - 1].entries.popLast() {
                 entry.lines = entry.lines.lowerBound..<number + 1
                 sections[sections.count - 1].entries.append(entry)
             } else if text.hasPrefix("["), let end = text.lastIndex(of: "]") {
                 let words = text[..<end].dropFirst().filter { $0 != "\"" && $0 != "'" }.split(whereSeparator: \.isWhitespace).joined(separator: " ")
                 sections.append(Section(name: words == "profile default" ? "default" : words, line: number))
-                depthOfEntry = nil
-            } else if !sections.isEmpty, let sign = text.firstIndex(where: { $0 == "=" || $0 == ":" }) {
-                let entry = Entry(name: text[..<sign].trimmed.lowercased(), value: text[sign...].dropFirst().trimmed, lines: number..<number + 1)
+                entryIndentation = nil
+            } else if !sections.isEmpty, let separator = text.firstIndex(where: { $0 == "=" || $0 == ":" }) {
+                let entry = Entry(name: text[..<separator].trimmed.lowercased(), value: text[separator...].dropFirst().trimmed, lines: number..<number + 1)
                 sections[sections.count - 1].entries.append(entry)
-                depthOfEntry = depth
+                entryIndentation = depth
             }
         }
         return sections
     }
 
     /// Whether a line is neither empty nor a comment.
-    private static func counts(_ line: String) -> Bool { line.first { !$0.isWhitespace }.map { $0 != "#" && $0 != ";" } ?? false }
+    private static func hasContent(_ line: String) -> Bool { line.first { !$0.isWhitespace }.map { $0 != "#" && $0 != ";" } ?? false }
 }
 
 extension SharedConfig {
-    /// Go's SDK ignores a profile's `endpoint_url` when it fetches credentials. Without this section it would send tokens to AWS.
+    /// Returns a `services` section. Go's SDK ignores a profile's `endpoint_url` when it fetches credentials, and
+    /// without this section would send tokens to AWS.
     package static func services(named name: String, at endpoint: APIEndpoint) -> String {
         "[services \(name)]\n" + ["signin", "sts"].map { "\($0) =\n  endpoint_url = \(endpoint.url)\n" }.joined()
     }

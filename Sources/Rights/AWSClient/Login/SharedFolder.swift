@@ -3,20 +3,21 @@ internal import Glibc
 
 /// A directory whose files several processes of one user read and replace, such as `~/.aws`.
 package enum SharedFolder {
-    private static let patience = Duration.seconds(5)
+    private static let lockTimeout = Duration.seconds(5)
 
-    /// For its owner alone, with the directories above it that are missing.
+    /// Creates the directory and any missing parents, with owner-only access.
     package static func create(_ path: String) throws(FileFailure) {
         for end in path.indices.dropFirst().filter({ path[$0] == "/" }) + [path.endIndex] where access(String(path[..<end]), F_OK) != 0 {
             try DurableFile.makeDirectory(String(path[..<end]))
         }
     }
 
-    /// Locks the directory itself, so no file stays behind. Goes on without the lock if the file system has none, or its holder is suspended.
-    package static func whileLocked(_ path: String, _ body: () throws -> Void) async rethrows {
+    /// Locks the directory itself, so that no lock file is left behind. Continues without the lock if the file system
+    /// does not support locks, or after a timeout in case the holder is suspended.
+    package static func withLock(_ path: String, _ body: () throws -> Void) async rethrows {
         let descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         defer { if descriptor >= 0 { close(descriptor) } }
-        let deadline = ContinuousClock.now + patience
+        let deadline = ContinuousClock.now + lockTimeout
         while flock(descriptor, LOCK_EX | LOCK_NB) != 0, errno == EWOULDBLOCK, .now < deadline, !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(10))
         }

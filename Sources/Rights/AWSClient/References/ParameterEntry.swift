@@ -1,25 +1,25 @@
 internal import Crypto
 package import JSON
 
-/// One version of a parameter, as the calls that read values give it.
+/// One version of a parameter, as returned by the calls that read values.
 package struct ParameterEntry: Sendable {
-    /// As the targets of Parameter Store begin.
+    /// Parameter Store's `X-Amz-Target` prefix.
     package static let service = "AmazonSSM"
 
     package let name: String
     package let type: String
     package let version: Int
-    package let value: SecretValue
+    package let value: FetchedSecretValue
 
     package init?(_ entry: JSONValue) {
         guard let name = entry["Name"]?.text, let type = entry["Type"]?.text, let version = entry["Version"]?.integer(in: 1...Int.max),
             case .secret(let text)? = entry["Value"]
         else { return nil }
-        (self.name, self.type, self.version, value) = (name, type, version, SecretValue(isText: true, bytes: text))
+        (self.name, self.type, self.version, value) = (name, type, version, FetchedSecretValue(isText: true, bytes: text))
     }
 }
 
-extension Reading {
+extension FetchedVersion {
     init?(parameter json: JSONValue) {
         guard let entry = ParameterEntry(json) else { return nil }
         self.init(

@@ -1,41 +1,42 @@
 package import CommandLine
 
-/// `s3://BUCKET/KEY`: an object, or the prefix under which objects lie.
+/// `s3://BUCKET/KEY`: the address of an object or of a key prefix.
 package struct S3Address: Equatable, Sendable, CustomStringConvertible {
     private static let scheme = "s3://"
-    /// S3 takes 1,024 bytes, and a prefix leaves room for names.
+    /// S3 allows keys of 1,024 bytes; this leaves room for object names after a prefix.
     private static let keyByteCountMax = 900
 
     let bucket: String
-    /// The parts of the key between its slashes. None is empty, `.` or `..`: stores and proxies differ on those.
+    /// The key's slash-separated segments. None is empty, `.` or `..`, since object stores and proxies treat those
+    /// inconsistently.
     private var segments: [String]
 
-    /// Whether an operator means S3 by this text, and not a file.
+    /// Whether `text` is meant as an S3 address rather than a file path.
     package static func isMeant(by text: String) -> Bool { text.lowercased().hasPrefix(scheme) }
 
-    /// A slash at the end makes no difference.
-    package static func read(_ text: String) throws(Objection) -> S3Address {
+    /// Parses an address, ignoring a trailing slash.
+    package static func parse(_ text: String) throws(InvalidValue) -> S3Address {
         var parts = text.utf8.dropFirst(scheme.count).split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
             .map { String(decoding: $0, as: UTF8.self) }
         let bucket = parts.removeFirst()
         guard isMeant(by: text), (3...63).contains(bucket.count), bucket.first != ".",
             bucket.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-._".contains($0)) })
-        else { throw Objection("is not an address like s3://BUCKET/PREFIX") }
+        else { throw InvalidValue("is not an address like s3://BUCKET/PREFIX") }
         if parts.last == "" { parts.removeLast() }
         guard text.asOneLine == text, !parts.contains(where: ["", ".", ".."].contains) else {
-            throw Objection("has a control character, or '//', '.' or '..' as a part of its path; name another prefix")
+            throw InvalidValue("has a control character, or '//', '.' or '..' as a part of its path; name another prefix")
         }
-        guard text.utf8.count <= keyByteCountMax else { throw Objection("is longer than \(keyByteCountMax) bytes; name a shorter prefix") }
+        guard text.utf8.count <= keyByteCountMax else { throw InvalidValue("is longer than \(keyByteCountMax) bytes; name a shorter prefix") }
         return S3Address(bucket: bucket, segments: parts)
     }
 
     package var description: String { Self.scheme + ([bucket] + segments).joined(separator: "/") }
 
-    /// The address as an object's: its prefix, and its name there. Nil for a whole bucket.
+    /// The address split into a prefix and an object name. Nil for a whole bucket.
     package var object: (folder: S3Address, name: String)? {
         segments.last.map { (S3Address(bucket: bucket, segments: segments.dropLast()), $0) }
     }
 
-    /// The key of what has this name under the prefix.
+    /// Returns the key of the object called `name` under this prefix.
     func key(of name: String) -> String { (segments + [name]).joined(separator: "/") }
 }

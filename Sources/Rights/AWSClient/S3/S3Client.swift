@@ -9,7 +9,7 @@ internal import Processes
 internal import Synchronization
 internal import Telemetry
 
-/// Signed requests to one bucket. It follows no redirect. Safe from any thread.
+/// Sends signed requests to one bucket. Does not follow redirects. Thread-safe.
 final class S3Client: Sendable {
     struct Request {
         let method: HTTPMethod
@@ -19,73 +19,73 @@ final class S3Client: Sendable {
         var headers: [(name: String, value: String)] = []
         var body: [UInt8] = []
         var createsObject = false
-        /// How often it is sent while the failure may pass.
+        /// Maximum attempts while the failure is retryable.
         var attempts = 3
     }
 
-    /// For a whole part: a link of 70 kB/s is enough.
+    /// Allows a whole part to be transferred over a link as slow as 70 kB/s.
     private static let answerTimeout = TimeAmount.seconds(120)
     private static let renewalLeadSeconds: Int64 = 300
 
     private let settings: S3Settings
     private let endpoint: APIEndpoint
     private let bucketPath: String
-    private let idle = Mutex<HTTPSConnection?>(nil)
-    /// Those of a role. A user's key is read for each request, so that its file can be replaced.
-    private let session = Mutex<AccessCredentials?>(nil)
+    private let idleConnection = Mutex<HTTPSConnection?>(nil)
+    /// Cached role credentials. A user's key is reread for each request instead, so that its file can be replaced.
+    private let roleCredentials = Mutex<AccessCredentials?>(nil)
 
     init(bucket: String, _ settings: S3Settings) {
         self.settings = settings
-        (endpoint, bucketPath) = settings.place(of: bucket)
+        (endpoint, bucketPath) = settings.location(of: bucket)
     }
 
-    /// - Returns: An answer that is no error.
-    func send(_ request: Request) async throws -> ClusterAnswer {
+    /// - Returns: A successful response; error responses are thrown.
+    func send(_ request: Request) async throws -> ClientResponse {
         var attempt = 1
         while true {
             do {
-                let answer = try await exchange(request, as: try await credentials())
+                let answer = try await sendOnce(request, as: try await credentials())
                 guard let refusal = Self.refusal(in: answer, to: request.method) else { return answer }
                 // The store may have ended the session early.
-                if [400, 403].contains(answer.status) { session.withLock { $0 = nil } }
+                if [400, 403].contains(answer.status) { roleCredentials.withLock { $0 = nil } }
                 throw refusal
             } catch let failure as ClientFailure {
                 try Task.checkCancellation()
-                guard failure.mayPass, failure.distrust == nil, attempt < request.attempts else { throw failure }
+                guard failure.isRetryable, failure.certificateError == nil, attempt < request.attempts else { throw failure }
             }
             try await Task.sleep(for: .milliseconds(250 << attempt))
             attempt += 1
         }
     }
 
-    /// For an answer of 200 that lacks what S3 always says.
-    var notS3: ClientFailure { ClientFailure("\(endpoint.url) does not answer as S3 does; check s3-endpoint-url") }
+    /// The error for a 200 response that is missing a field that S3 always returns.
+    var notS3Failure: ClientFailure { ClientFailure("\(endpoint.url) does not answer as S3 does; check s3-endpoint-url") }
 
     private func credentials() async throws -> AccessCredentials {
-        if let kept = session.withLock({ $0 }), kept.isGood(at: WallClock.seconds + Self.renewalLeadSeconds) { return kept }
-        var fetcher = CredentialsFetcher(settings: settings.signIn)
-        (fetcher.server, fetcher.advice) = ("STS at \(settings.signIn.endpoint.url)", settings.tls.advice)
+        if let kept = roleCredentials.withLock({ $0 }), kept.isValid(at: WallClock.seconds + Self.renewalLeadSeconds) { return kept }
+        var fetcher = CredentialsFetcher(settings: settings.credentialSettings)
+        (fetcher.server, fetcher.advice) = ("STS at \(settings.credentialSettings.endpoint.url)", settings.tls.advice)
         let fetched = try await fetcher.fetch()
-        if settings.signIn.roleARN != nil { session.withLock { $0 = fetched } }
+        if settings.credentialSettings.roleARN != nil { roleCredentials.withLock { $0 = fetched } }
         return fetched
     }
 
-    private func exchange(_ request: Request, as credentials: AccessCredentials) async throws -> ClusterAnswer {
+    private func sendOnce(_ request: Request, as credentials: AccessCredentials) async throws -> ClientResponse {
         let path = request.key.map { "\(bucketPath)/\($0)" } ?? (bucketPath.isEmpty ? "/" : bucketPath)
         let query = request.query.map { "\($0.name)=\($0.value.percentEncoded)" }.joined(separator: "&")
-        let headers = try await blocking { self.headers(of: request, path: path, query: query, as: credentials) }
+        let headers = try await runBlocking { self.headers(of: request, path: path, query: query, as: credentials) }
         let segments = path.utf8.split(separator: UInt8(ascii: "/")).map { String(decoding: $0, as: UTF8.self).percentEncoded }
         let target = "/" + segments.joined(separator: "/") + (query.isEmpty ? "" : "?\(query)")
-        func send(on connection: HTTPSConnection) async throws -> ClusterAnswer {
+        func send(on connection: HTTPSConnection) async throws -> ClientResponse {
             let answer = try await connection.send(request.method, target, headers: headers, body: ByteBuffer(bytes: request.body))
-            // A store may refuse before it has read the body, and then the connection is of no more use.
+            // A store may reject a request before reading its body, which leaves the connection unusable.
             var spare: HTTPSConnection? = connection
-            if answer.status < 300 { idle.withLock { swap(&$0, &spare) } }
+            if answer.status < 300 { idleConnection.withLock { swap(&$0, &spare) } }
             await spare?.close()
             return answer
         }
-        // The store may be closing a connection that was idle.
-        if let kept = idle.withLock({ $0.take() }), kept.isOpen, let answer = try? await send(on: kept) { return answer }
+        // The store may be closing the idle connection, so fall back to a new one on failure.
+        if let kept = idleConnection.withLock({ $0.take() }), kept.isOpen, let answer = try? await send(on: kept) { return answer }
         try Task.checkCancellation()
         return try await send(
             on: try await HTTPSConnection.open(
@@ -100,18 +100,19 @@ final class S3Client: Sendable {
         if request.createsObject { headers += settings.encryptionHeaders }
         if let token = credentials.sessionToken { headers.append(("x-amz-security-token", token)) }
         let signer = RequestSigner(accessKeyID: credentials.accessKeyID, secret: credentials.secret, region: settings.region, service: "s3")
-        // Unsigned, since proxies change it. Some firewalls refuse requests without one.
+        // The User-Agent is unsigned, since proxies change it. Some firewalls reject requests without one.
         return headers + [("user-agent", "conclave")]
             + signer.sign(
                 method: request.method.rawValue, path: path, query: query, headers: headers, body: body.span.bytes, now: WallClock.milliseconds)
     }
 
-    /// Nil for a success. CompleteMultipartUpload sends its status before it knows the result, so its error may come with 200.
-    static func refusal(in answer: ClusterAnswer, to method: HTTPMethod) -> ClientFailure? {
+    /// Returns nil on success. CompleteMultipartUpload sends its status before it knows the result, so its errors may
+    /// come with a 200.
+    static func refusal(in answer: ClientResponse, to method: HTTPMethod) -> ClientFailure? {
         let document = XMLAnswer(body: answer.body)
         if answer.status == 200, method == .POST, answer.body.withUnsafeBytes({ $0.allSatisfy { $0 <= 0x20 } }) {
             var failure = ClientFailure("the store ended its answer before it had a result")
-            failure.mayPass = true
+            failure.isRetryable = true
             return failure
         }
         guard !(200..<300).contains(answer.status) || (method == .POST && document.text("Code") != nil) else { return nil }
@@ -132,7 +133,7 @@ final class S3Client: Sendable {
         let words = [message, advice].compactMap(\.self).joined(separator: "; ")
         var failure = ClientFailure(status: answer.status, code: code, message: words.isEmpty ? nil : words, from: "the store")
         let retryable = ["InternalError", "ServiceUnavailable", "SlowDown", "RequestTimeout", "BadDigest", "XAmzContentSHA256Mismatch"]
-        if let code, retryable.contains(code) { failure.mayPass = true }
+        if let code, retryable.contains(code) { failure.isRetryable = true }
         return failure
     }
 }

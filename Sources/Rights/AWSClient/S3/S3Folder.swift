@@ -1,11 +1,12 @@
 package import Crypto
 internal import NIOHTTP1
 
-/// The objects under one prefix of a bucket, by their names there. No call holds more than one part in memory. Safe from any thread.
+/// The objects under one prefix of a bucket, addressed by names relative to that prefix. No call holds more than one
+/// part in memory. Thread-safe.
 ///
-/// Every call throws ``ClientFailure``, or `CancellationError`.
+/// Every call throws ``ClientFailure`` or `CancellationError`.
 package struct S3Folder: Sendable {
-    /// Of an upload or a download, in bytes.
+    /// Size of one part of an upload or download.
     static let partByteCount = 8 << 20
     private static let partCountMax = 10_000
 
@@ -19,13 +20,13 @@ package struct S3Folder: Sendable {
 
     // MARK: Reading
 
-    /// One request, which shows that the store answers and accepts the credentials.
-    package func reach() async throws {
-        _ = try await listing(of: "", [("max-keys", "1")], attempts: 1)
+    /// Checks with a single request that the store responds and accepts the credentials.
+    package func checkConnection() async throws {
+        _ = try await listPage(of: "", [("max-keys", "1")], attempts: 1)
     }
 
-    /// One request, which also shows that the object may be read.
-    package func has(_ name: String) async throws -> Bool {
+    /// Checks with a single request whether the object exists. Throws if the caller may not read it.
+    package func contains(_ name: String) async throws -> Bool {
         do {
             _ = try await client.send(.init(method: .GET, key: address.key(of: name), headers: [("range", "bytes=0-0")], attempts: 1))
             return true
@@ -35,24 +36,25 @@ package struct S3Folder: Sendable {
         }
     }
 
-    /// The objects whose names have this beginning, and no slash after it. An upload is none until it is complete.
-    package func list(_ beginning: String) async throws -> [(name: String, byteCount: Int)] {
+    /// Lists the objects whose names start with `namePrefix` and have no further slash. Incomplete uploads are not
+    /// listed.
+    package func list(_ namePrefix: String) async throws -> [(name: String, byteCount: Int)] {
         var (objects, token): ([(name: String, byteCount: Int)], String?) = ([], nil)
         while true {
-            let page = try await listing(of: beginning, token.map { [("continuation-token", $0)] } ?? [])
+            let page = try await listPage(of: namePrefix, token.map { [("continuation-token", $0)] } ?? [])
             let (keys, sizes) = (page.texts("Key"), page.texts("Size").compactMap { Int($0) })
-            guard keys.count == sizes.count else { throw client.notS3 }
+            guard keys.count == sizes.count else { throw client.notS3Failure }
             objects += zip(keys, sizes).compactMap { key, size in name(of: key).map { ($0, size) } }
             guard page.text("IsTruncated") == "true" else { return objects }
-            guard let next = page.text("NextContinuationToken"), next != token else { throw client.notS3 }
+            guard let next = page.text("NextContinuationToken"), next != token else { throw client.notS3Failure }
             token = next
         }
     }
 
-    private func listing(of beginning: String, _ more: [(name: String, value: String)], attempts: Int = 3) async throws -> XMLAnswer {
-        let query = [("list-type", "2"), ("prefix", address.key(of: beginning)), ("delimiter", "/")] + more
+    private func listPage(of namePrefix: String, _ extraQuery: [(name: String, value: String)], attempts: Int = 3) async throws -> XMLAnswer {
+        let query = [("list-type", "2"), ("prefix", address.key(of: namePrefix)), ("delimiter", "/")] + extraQuery
         let page = XMLAnswer(body: try await client.send(.init(method: .GET, query: query, attempts: attempts)).body)
-        guard page.text("IsTruncated") != nil else { throw client.notS3 }
+        guard page.text("IsTruncated") != nil else { throw client.notS3Failure }
         return page
     }
 
@@ -61,26 +63,27 @@ package struct S3Folder: Sendable {
         return key.utf8.starts(with: prefix) ? String(decoding: key.utf8.dropFirst(prefix.count), as: UTF8.self) : nil
     }
 
-    /// Hands the object to `take` part by part, in order, each with the size of the whole.
-    package func download(_ name: String, take: (_ part: SecretBytes, _ byteCount: Int) async throws -> Void) async throws {
+    /// Passes the object to `consume` part by part, in order, along with the object's total size.
+    package func download(_ name: String, consume: (_ part: SecretBytes, _ byteCount: Int) async throws -> Void) async throws {
         var offset = 0
         while true {
             let range = "bytes=\(offset)-\(offset + Self.partByteCount - 1)"
             let answer = try await client.send(.init(method: .GET, key: address.key(of: name), headers: [("range", range)]))
-            // A store may send all of a small object in place of the range.
+            // A store may ignore the range and send a small object whole.
             let isWhole = answer.status == 200 && offset == 0
-            guard let byteCount = isWhole ? answer.body.count : Self.byteCount(of: answer, from: offset) else { throw client.notS3 }
-            try await take(answer.body, byteCount)
+            guard let byteCount = isWhole ? answer.body.count : Self.byteCount(of: answer, from: offset) else { throw client.notS3Failure }
+            try await consume(answer.body, byteCount)
             offset += answer.body.count
             if offset >= byteCount { return }
         }
     }
 
-    /// From `Content-Range: bytes FIRST-LAST/SIZE`; nil unless the body is that range, and begins at `offset`.
-    static func byteCount(of answer: ClusterAnswer, from offset: Int) -> Int? {
-        let beginning = "bytes \(offset)-\(offset + answer.body.count - 1)/"
-        guard answer.body.count > 0, let range = answer.contentRange, range.hasPrefix(beginning) else { return nil }
-        return Int(range.dropFirst(beginning.count))
+    /// Parses the total size from `Content-Range: bytes FIRST-LAST/SIZE`. Returns nil unless the body matches that
+    /// range and starts at `offset`.
+    static func byteCount(of answer: ClientResponse, from offset: Int) -> Int? {
+        let expectedPrefix = "bytes \(offset)-\(offset + answer.body.count - 1)/"
+        guard answer.body.count > 0, let range = answer.contentRange, range.hasPrefix(expectedPrefix) else { return nil }
+        return Int(range.dropFirst(expectedPrefix.count))
     }
 
     // MARK: Writing
@@ -89,24 +92,24 @@ package struct S3Folder: Sendable {
     package func put(_ name: String, _ content: [UInt8], type: String) async throws {
         let answer = try await client.send(
             .init(method: .PUT, key: address.key(of: name), headers: [("content-type", type)], body: content, createsObject: true))
-        guard answer.entityTag != nil else { throw client.notS3 }
+        guard answer.entityTag != nil else { throw client.notS3Failure }
     }
 
-    /// Uploads in parts, whose hashes the store checks. The object appears when it is complete. After a failure the parts are discarded, if the
-    /// store can still be told; see ``abortUploads(_:where:)``.
+    /// Performs a multipart upload; the store checks each part's hash. The object appears only once the upload is
+    /// complete. On failure the upload is aborted if the store is still reachable; see ``abortUploads(_:where:)``.
     ///
-    /// - Parameter read: Gives these bytes of the content.
+    /// - Parameter read: Returns the given byte range of the content.
     package func upload(_ name: String, byteCount: Int, read: (Range<Int>) async throws -> [UInt8]) async throws {
         let key = address.key(of: name)
-        let begun = try await client.send(.init(method: .POST, key: key, query: [("uploads", "")], createsObject: true))
-        guard let id = XMLAnswer(body: begun.body).text("UploadId") else { throw client.notS3 }
+        let created = try await client.send(.init(method: .POST, key: key, query: [("uploads", "")], createsObject: true))
+        guard let id = XMLAnswer(body: created.body).text("UploadId") else { throw client.notS3Failure }
         do {
-            let step = max(Self.partByteCount, byteCount / Self.partCountMax + 1)
+            let partSize = max(Self.partByteCount, byteCount / Self.partCountMax + 1)
             var parts = ""
-            for (number, offset) in zip(1..., stride(from: 0, to: byteCount, by: step)) {
+            for (number, offset) in zip(1..., stride(from: 0, to: byteCount, by: partSize)) {
                 let query = [("partNumber", "\(number)"), ("uploadId", id)]
-                let part = try await read(offset..<min(offset + step, byteCount))
-                guard let tag = try await client.send(.init(method: .PUT, key: key, query: query, body: part)).entityTag else { throw client.notS3 }
+                let part = try await read(offset..<min(offset + partSize, byteCount))
+                guard let tag = try await client.send(.init(method: .PUT, key: key, query: query, body: part)).entityTag else { throw client.notS3Failure }
                 parts += "<Part><PartNumber>\(number)</PartNumber><ETag>\(tag)</ETag></Part>"
             }
             try await complete(id, of: name, parts: parts)
@@ -122,17 +125,17 @@ package struct S3Folder: Sendable {
             method: .POST, key: address.key(of: name), query: [("uploadId", id)], headers: [("content-type", "application/xml")],
             body: Array(list.utf8))
         do { _ = try await client.send(request) } catch let failure as ClientFailure where failure.code == "NoSuchUpload" {
-            // An earlier attempt has completed it, and its answer was lost.
-            guard try await has(name) else { throw failure }
+            // An earlier attempt may have completed the upload, with its response lost.
+            guard try await contains(name) else { throw failure }
         }
     }
 
-    /// Discards the parts of unfinished uploads whose names have this beginning: up to 1,000 uploads at a time.
-    package func abortUploads(_ beginning: String, where isAbandoned: (_ name: String) -> Bool) async throws {
-        let answer = try await client.send(.init(method: .GET, query: [("uploads", ""), ("prefix", address.key(of: beginning))]))
+    /// Aborts abandoned multipart uploads whose names start with `namePrefix`. One call examines up to 1,000 uploads.
+    package func abortUploads(_ namePrefix: String, where isAbandoned: (_ name: String) -> Bool) async throws {
+        let answer = try await client.send(.init(method: .GET, query: [("uploads", ""), ("prefix", address.key(of: namePrefix))]))
         let page = XMLAnswer(body: answer.body)
         let (keys, ids) = (page.texts("Key"), page.texts("UploadId"))
-        guard keys.count == ids.count else { throw client.notS3 }
+        guard keys.count == ids.count else { throw client.notS3Failure }
         for (key, id) in zip(keys, ids) where name(of: key).map(isAbandoned) == true { try await abort(id, of: key, attempts: 3) }
     }
 
@@ -142,6 +145,6 @@ package struct S3Folder: Sendable {
         }
     }
 
-    /// It is no error if there is no such object.
+    /// Deletes an object. Succeeds if the object does not exist.
     package func delete(_ name: String) async throws { _ = try await client.send(.init(method: .DELETE, key: address.key(of: name))) }
 }

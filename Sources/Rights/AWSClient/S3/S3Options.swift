@@ -1,7 +1,7 @@
 package import ArgumentParser
 package import CommandLine
 
-/// The flags of ``S3Settings``: the same for a node and for the commands that take an `s3://` address.
+/// The command-line flags for ``S3Settings``, shared by the node and by the commands that take an `s3://` address.
 package struct S3Options: ParsableArguments {
     package static let title = "S3 (or the variables CONCLAVE_S3_...)"
 
@@ -47,10 +47,10 @@ package struct S3Options: ParsableArguments {
         ]
     }
 
-    /// These flags, and then the variables.
+    /// Builds the settings from these flags, falling back to environment variables.
     package func read() throws(CommandFailure) -> S3Settings {
         var flags: [String: String] = [:]
         for (name, flag) in Self.settings { flags[name] = self[keyPath: flag] }
-        return try S3Settings(SettingsSource(flags: flags, variable: Variables.text))
+        return try S3Settings(SettingsSource(flags: flags, variable: EnvironmentVariables.text))
     }
 }

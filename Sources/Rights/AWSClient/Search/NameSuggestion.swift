@@ -5,17 +5,19 @@ extension FailoverClient {
     private static let suggestionsMax = 3
     private static let pagesPerHalfMax = 5
 
-    /// "Did you mean 'prod/db'?", for a name that was not found or was refused. Nil if no name is near, or the name itself exists.
+    /// Returns a hint such as "Did you mean 'prod/db'?" for a name that was not found or was denied. Returns nil if no
+    /// name is similar, or if the name itself exists.
     package mutating func suggestion(for name: String) async -> String? {
         guard !name.hasPrefix("arn:"), let names = try? await candidates(for: name), !names.contains(name) else { return nil }
-        var meant = Spelling.nearest(to: name, among: names)
-        // The folder was left out.
-        if meant.isEmpty { meant = names.filter { $0.lowercased().hasSuffix("/" + name.lowercased()) }.sorted() }
-        guard !meant.isEmpty else { return nil }
-        return "Did you mean \(meant.prefix(Self.suggestionsMax).map { "'\($0)'" }.joined(separator: " or "))?"
+        var matches = Spelling.nearest(to: name, among: names)
+        // The user may have omitted the folder.
+        if matches.isEmpty { matches = names.filter { $0.lowercased().hasSuffix("/" + name.lowercased()) }.sorted() }
+        guard !matches.isEmpty else { return nil }
+        return "Did you mean \(matches.prefix(Self.suggestionsMax).map { "'\($0)'" }.joined(separator: " or "))?"
     }
 
-    /// All names, if one page has them. Otherwise those that share a half with `name`: one typing error leaves a half as it is.
+    /// Returns all names if they fit on one page. Otherwise adds the names that contain either half of `name`, since a
+    /// single typo leaves one half intact.
     private mutating func candidates(for name: String) async throws(ClientFailure) -> Set<String> {
         let first = try await search(SecretSearch(), pagesMax: 1)
         var names = Set(first.names)

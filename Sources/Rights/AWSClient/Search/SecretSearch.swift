@@ -2,41 +2,42 @@ package import JSON
 
 /// A search among the secrets that the caller may describe.
 package struct SecretSearch: Sendable {
-    /// What a search has found, sorted by name.
-    package struct Found: Sendable {
-        /// Entries of `SecretList`, with the members that ListSecrets has.
+    /// The results of a search, sorted by name.
+    package struct Results: Sendable {
+        /// Entries of `SecretList`, with the same members as in ListSecrets.
         package var secrets: [JSONValue] = []
-        /// Each ends in a slash. A cluster before release 0.9 gives the secrets in them instead.
+        /// Folder names, each ending in a slash. Clusters before release 0.9 return the folders' secrets instead.
         package var folders: [String] = []
-        /// False if the limit of pages has ended the search.
+        /// False if the search stopped at the page limit.
         package var isComplete = false
 
         package var names: [String] { secrets.compactMap { $0["Name"]?.text } }
     }
 
-    /// Any part of the name, in any case.
+    /// A substring of the name; case-insensitive.
     package var text: String
-    /// The start of the name, in its exact case.
+    /// A prefix of the name; case-sensitive.
     package var prefix: String
-    /// Whether secrets that are scheduled for deletion are found, too.
+    /// Whether to include secrets that are scheduled for deletion.
     package var includesDeleted: Bool
-    /// Whether a name with a slash after ``prefix`` is found as its folder.
-    package var foldsFolders = false
+    /// Whether a name with a slash after ``prefix`` is reported as its folder.
+    package var groupsByFolder = false
 
     package init(text: String = "", prefix: String = "", includesDeleted: Bool = false) {
         (self.text, self.prefix, self.includesDeleted) = (text, prefix, includesDeleted)
     }
 
-    fileprivate func writeSearch(to json: inout JSONWriter) {
+    fileprivate func writeSearchRequest(to json: inout JSONWriter) {
         json.member("Text", text)
         json.member("Prefix", prefix)
-        json.member("Folders", foldsFolders)
+        json.member("Folders", groupsByFolder)
     }
 
-    /// ListSecrets' filter finds at least the names with the prefix. It would read a leading `!` as "not".
-    fileprivate func writeList(to json: inout JSONWriter) {
+    /// Writes a ListSecrets request, whose filter matches a superset of the names with the prefix. A prefix with `!` is
+    /// not sent, since the filter reads a leading `!` as negation.
+    fileprivate func writeListRequest(to json: inout JSONWriter) {
         json.member("SortBy", "name")
-        guard prefix.isMadeOfNameCharacters, !prefix.isEmpty, !prefix.contains("!") else { return }
+        guard prefix.hasOnlySecretNameCharacters, !prefix.isEmpty, !prefix.contains("!") else { return }
         json.array("Filters", [prefix]) { json, prefix in
             json.object { json in
                 json.member("Key", "name")
@@ -52,24 +53,25 @@ package struct SecretSearch: Sendable {
 }
 
 extension FailoverClient {
-    /// Calls SearchSecrets, page after page. A node before release 0.9 is asked with ListSecrets instead, which needs the right to it.
+    /// Calls SearchSecrets and follows its pages. On nodes before release 0.9 it falls back to ListSecrets, which
+    /// requires permission for that action.
     ///
-    /// - Throws: The refusal, in the service's words.
-    package mutating func search(_ search: SecretSearch, pagesMax: Int = .max) async throws(ClientFailure) -> SecretSearch.Found {
+    /// - Throws: The service's refusal, with its original message.
+    package mutating func search(_ search: SecretSearch, pagesMax: Int = .max) async throws(ClientFailure) -> SecretSearch.Results {
         do {
-            return try await pages(of: "SearchSecrets", "Conclave", search, pagesMax: pagesMax, search.writeSearch)
+            return try await fetchPages(of: "SearchSecrets", "Conclave", search, pagesMax: pagesMax, search.writeSearchRequest)
         } catch {
             guard error.code == "UnknownOperationException" else { throw error }
-            var found = try await pages(of: "ListSecrets", "secretsmanager", search, pagesMax: pagesMax, search.writeList)
+            var found = try await fetchPages(of: "ListSecrets", "secretsmanager", search, pagesMax: pagesMax, search.writeListRequest)
             found.secrets.removeAll { !search.matches($0) }
             return found
         }
     }
 
-    private mutating func pages(
+    private mutating func fetchPages(
         of operation: String, _ service: String, _ search: SecretSearch, pagesMax: Int, _ write: (inout JSONWriter) -> Void
-    ) async throws(ClientFailure) -> SecretSearch.Found {
-        var found = SecretSearch.Found()
+    ) async throws(ClientFailure) -> SecretSearch.Results {
+        var found = SecretSearch.Results()
         var token: String?
         for _ in 0..<pagesMax {
             let page = try await page(of: operation, service) { json in
@@ -86,7 +88,7 @@ extension FailoverClient {
         return found
     }
 
-    /// Retries for three seconds while the cluster throttles.
+    /// Fetches one page, retrying for up to three seconds while the cluster throttles.
     mutating func page(
         of operation: String, _ service: String, _ write: (inout JSONWriter) -> Void
     ) async throws(ClientFailure) -> JSONValue {
@@ -100,6 +102,6 @@ extension FailoverClient {
 }
 
 extension String {
-    /// Whether the name of a secret can have each of its characters.
-    var isMadeOfNameCharacters: Bool { allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-/_+=.@!".contains($0)) } }
+    /// Whether every character is allowed in a secret's name.
+    var hasOnlySecretNameCharacters: Bool { allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-/_+=.@!".contains($0)) } }
 }

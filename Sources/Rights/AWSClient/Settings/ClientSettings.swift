@@ -1,71 +1,72 @@
 package import CommandLine
 internal import Glibc
 
-/// Which cluster a client asks, and as whom. The agent, the runner and the commands that call the API read them in the same way.
+/// The cluster that a client calls, and the identity that it uses. Shared by the agent, the runner and the commands
+/// that call the API.
 package struct ClientSettings: Sendable {
-    /// `endpoint-url`: where the cluster's API is. No default: a client must never ask AWS by mistake.
+    /// `endpoint-url`: the cluster's API address. There is no default, since a client must never call AWS by mistake.
     package var endpoint: APIEndpoint
-    /// `ca-bundle`: PEM file of the authorities to trust. Default: those of the system.
+    /// `ca-bundle`: PEM file of the CAs to trust. Defaults to the system's.
     package var authoritiesFile: String?
-    /// `region`: for signatures. No default.
+    /// `region`: the signing region. There is no default.
     package var region: String
-    /// `web-identity-token-file`, `profile`, `shared-credentials-file`, or the variables with a key.
+    /// Set by `web-identity-token-file`, `profile`, `shared-credentials-file`, or the access key variables.
     package var identity: ClientIdentity
-    /// `role-arn`. Without it the user's own credentials are given out.
+    /// `role-arn`: the role to assume. If nil, the user's own credentials are used.
     package var roleARN: String?
-    /// `role-session-name`: stands in the session's ARN. Default: the name of this machine.
+    /// `role-session-name`: appears in the session's ARN. Defaults to the host name.
     package var sessionName: String
 
     /// - Throws: ``CommandFailure`` for a missing or unusable setting.
-    package init(_ source: ClientSource) throws(CommandFailure) {
-        endpoint = try source.require("endpoint-url", "cluster to ask", APIEndpoint.read)
+    package init(_ source: ClientSettingsSource) throws(CommandFailure) {
+        endpoint = try source.require("endpoint-url", "cluster to ask", APIEndpoint.parse)
         region = try source.require("region", "region", Self.region)
-        authoritiesFile = try source.read("ca-bundle", Reader.path)
+        authoritiesFile = try source.read("ca-bundle", SettingParser.path)
         identity = try ClientIdentity(source)
         roleARN = try source.read("role-arn", Self.roleARN)
-        sessionName = try source.read("role-session-name", Self.sessionName) ?? Self.machineName
+        sessionName = try source.read("role-session-name", Self.sessionName) ?? Self.defaultSessionName
         if roleARN == nil, case .webIdentity(let file) = identity {
             throw source.missing("role for the token in '\(file)'", advice: "give --role-arn, or AWS_ROLE_ARN, or role-arn in the configuration file")
         }
     }
 
-    /// For a second server that a command calls, with a profile of its own.
+    /// Creates settings for a second server that a command calls with a separate profile.
     package init(endpoint: APIEndpoint, region: String, authoritiesFile: String?, identity: ClientIdentity) {
         (self.endpoint, self.region, self.authoritiesFile, self.identity) = (endpoint, region, authoritiesFile, identity)
-        sessionName = Self.machineName
+        sessionName = Self.defaultSessionName
     }
 
-    /// The same settings for another node.
-    package func asking(_ endpoint: APIEndpoint) -> ClientSettings {
+    /// Returns a copy that targets another node.
+    package func withEndpoint(_ endpoint: APIEndpoint) -> ClientSettings {
         var settings = self
         settings.endpoint = endpoint
         return settings
     }
 
-    package static func region(_ text: String) throws(Objection) -> String {
-        guard text.isVisibleASCII, !text.contains("/") else { throw Objection("is not the name of a region, like eu-central-1") }
+    package static func region(_ text: String) throws(InvalidValue) -> String {
+        guard text.isVisibleASCII, !text.contains("/") else { throw InvalidValue("is not the name of a region, like eu-central-1") }
         return text
     }
 
-    static func roleARN(_ text: String) throws(Objection) -> String {
+    static func roleARN(_ text: String) throws(InvalidValue) -> String {
         guard text.isVisibleASCII, text.hasPrefix("arn:"), text.contains(":role/") else {
-            throw Objection("is not the ARN of a role, like arn:aws:iam::123456789012:role/app")
+            throw InvalidValue("is not the ARN of a role, like arn:aws:iam::123456789012:role/app")
         }
         return text
     }
 
-    private static func sessionName(_ text: String) throws(Objection) -> String {
-        guard (2...64).contains(text.utf8.count), text.unicodeScalars.allSatisfy(isOfSessionName) else {
-            throw Objection("is not a session name: 2 to 64 letters, digits and characters of _+=,.@-")
+    private static func sessionName(_ text: String) throws(InvalidValue) -> String {
+        guard (2...64).contains(text.utf8.count), text.unicodeScalars.allSatisfy(isSessionNameCharacter) else {
+            throw InvalidValue("is not a session name: 2 to 64 letters, digits and characters of _+=,.@-")
         }
         return text
     }
 
-    private static func isOfSessionName(_ scalar: Unicode.Scalar) -> Bool {
+    private static func isSessionNameCharacter(_ scalar: Unicode.Scalar) -> Bool {
         scalar.isASCII && (scalar.properties.isAlphabetic || ("0"..."9").contains(scalar) || "_+=,.@-".unicodeScalars.contains(scalar))
     }
 
-    private static var machineName: String {
+    private static var defaultSessionName: String {
         var name = [CChar](repeating: 0, count: 65)
         gethostname(&name, name.count - 1)
         let text = String(decoding: name.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)

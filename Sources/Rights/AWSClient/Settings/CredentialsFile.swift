@@ -1,14 +1,14 @@
 internal import CommandLine
 internal import Crypto
 
-/// The shared credentials file of AWS's tools: profiles in brackets, and below each its `name = value` lines.
+/// Parses AWS's shared credentials file: profile names in brackets, each followed by `name = value` lines.
 ///
-/// Read as people write it: any line ends, blanks around everything, `#` and `;` before comments, names in either case, and `[profile x]` as in
-/// AWS's configuration file. Of a name that stands there twice, the last counts.
+/// Parsing is lenient. It accepts any line endings, surrounding whitespace, `#` and `;` comments, keys in either case,
+/// and `[profile x]` as in AWS's configuration file. If a key is repeated, the last value wins.
 enum CredentialsFile {
-    /// - Returns: Nil unless the profile has both halves of a key.
+    /// - Returns: Nil unless the profile has both an access key ID and a secret access key.
     static func credentials(of profile: String, in text: SecretBytes) -> AccessCredentials? {
-        TextForm.ascii(text).withUnsafeBytes { bytes in
+        TextEncoding.ascii(text).withUnsafeBytes { bytes in
             read(bytes, section: profile) ?? read(bytes, section: "profile \(profile)")
         }
     }
@@ -25,10 +25,10 @@ enum CredentialsFile {
                 isInSection = String(decoding: name, as: UTF8.self).split(whereSeparator: \.isWhitespace).joined(separator: " ") == section
                 continue
             }
-            guard isInSection, let sign = line.firstIndex(of: UInt8(ascii: "=")) else { continue }
-            let value = trimmed(line[line.index(after: sign)...])
+            guard isInSection, let equalsIndex = line.firstIndex(of: UInt8(ascii: "=")) else { continue }
+            let value = trimmed(line[line.index(after: equalsIndex)...])
             guard !value.isEmpty else { continue }
-            switch String(decoding: trimmed(line[..<sign]), as: UTF8.self).lowercased() {
+            switch String(decoding: trimmed(line[..<equalsIndex]), as: UTF8.self).lowercased() {
             case "aws_access_key_id": id = String(decoding: value, as: UTF8.self)
             case "aws_secret_access_key": secret = SecretBytes(copying: UnsafeRawBufferPointer(rebasing: value))
             case "aws_session_token": token = String(decoding: value, as: UTF8.self)
@@ -39,12 +39,13 @@ enum CredentialsFile {
         return AccessCredentials(accessKeyID: id, secret: secret, sessionToken: token)
     }
 
-    /// A mark begins a comment at the beginning of a line or behind a blank; keys have no blanks.
+    /// Strips a comment. `#` or `;` starts one at the start of a line or after whitespace; access keys contain no
+    /// whitespace.
     private static func withoutComment(_ line: Slice<UnsafeRawBufferPointer>) -> Slice<UnsafeRawBufferPointer> {
-        let mark = line.indices.first { index in
+        let commentStart = line.indices.first { index in
             (line[index] == UInt8(ascii: "#") || line[index] == UInt8(ascii: ";")) && (index == line.startIndex || isBlank(line[index - 1]))
         }
-        return line[..<(mark ?? line.endIndex)]
+        return line[..<(commentStart ?? line.endIndex)]
     }
 
     private static func trimmed(_ text: Slice<UnsafeRawBufferPointer>) -> Slice<UnsafeRawBufferPointer> {

@@ -1,7 +1,7 @@
 internal import ArgumentParser
 package import CommandLine
 
-/// Who a client is, and whom it asks.
+/// The flags that select a client's cluster and credentials.
 package struct IdentityOptions: ParsableArguments {
     @Option(help: "YAML file with settings; CONCLAVE_AGENT_CONFIG names it as well.")
     var config: String?
@@ -15,7 +15,7 @@ package struct IdentityOptions: ParsableArguments {
     @Option(help: "Region of the cluster.")
     var region: String?
 
-    @Option(help: "ARN of the role to take on. (default: none; the user's own credentials are used)")
+    @Option(help: "ARN of the role to assume. (default: none; the user's own credentials are used)")
     var roleArn: String?
 
     @Option(help: "Name of the sessions, which the cluster shows in their ARN. (default: the name of this machine)")
@@ -32,20 +32,20 @@ package struct IdentityOptions: ParsableArguments {
 
     package init() {}
 
-    private var own: [String: String?] {
+    private var flagValues: [String: String?] {
         [
             "endpoint-url": endpointUrl, "ca-bundle": caBundle, "region": region, "role-arn": roleArn, "role-session-name": roleSessionName,
             "web-identity-token-file": webIdentityTokenFile, "shared-credentials-file": sharedCredentialsFile, "profile": profile,
         ]
     }
 
-    /// One of these flags that stood on the command line, with its dashes.
-    package var givenFlag: String? { (ClientSource.sharedNames.first { own[$0] ?? nil != nil } ?? config.map { _ in "config" }).map { "--\($0)" } }
+    /// One of these flags that was set on the command line, with its dashes; nil if none was.
+    package var givenFlag: String? { (ClientSettingsSource.awsSettingNames.first { flagValues[$0] ?? nil != nil } ?? config.map { _ in "config" }).map { "--\($0)" } }
 
-    package func source(more flags: [String: String?] = [:]) throws(CommandFailure) -> ClientSource {
-        let file = config ?? Variables.text(Variables.name(of: "agent-config"))
-        return ClientSource(
-            flags: own.merging(flags) { own, _ in own }.compactMapValues { $0 }, variable: Variables.text,
-            file: try file.map { path throws(CommandFailure) in try AgentFile(path: path) })
+    package func source(extraFlags flags: [String: String?] = [:]) throws(CommandFailure) -> ClientSettingsSource {
+        let file = config ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "agent-config"))
+        return ClientSettingsSource(
+            flags: flagValues.merging(flags) { own, _ in own }.compactMapValues { $0 }, variable: EnvironmentVariables.text,
+            file: try file.map { path throws(CommandFailure) in try AgentConfigFile(path: path) })
     }
 }

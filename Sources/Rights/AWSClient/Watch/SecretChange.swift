@@ -2,15 +2,15 @@ internal import JSON
 
 /// The secrets and parameters that a client watches.
 package struct WatchTargets: Sendable {
-    /// Names or ARNs, as GetSecretValue takes them.
+    /// Secret names or ARNs, as GetSecretValue accepts them.
     let names: [String]
     let prefixes: [String]
     let parameters: [String]
-    /// Of parameters.
+    /// Parameter paths.
     let paths: [String]
 
-    package init(_ references: [Reference], prefixes: [String] = [], paths: [String] = []) {
-        func ids(of kind: Reference.Kind) -> [String] { Set(references.filter { $0.source.kind == kind }.map(\.source.id)).sorted() }
+    package init(_ references: [ValueReference], prefixes: [String] = [], paths: [String] = []) {
+        func ids(of kind: ValueReference.Kind) -> [String] { Set(references.filter { $0.source.kind == kind }.map(\.source.id)).sorted() }
         (names, parameters) = (ids(of: .secret), ids(of: .parameter))
         (self.prefixes, self.paths) = (Set(prefixes).sorted(), Set(paths).sorted())
     }
@@ -18,19 +18,19 @@ package struct WatchTargets: Sendable {
 
 /// The state of a secret or a parameter after its latest change.
 package struct SecretChange: Sendable {
-    package let kind: Reference.Kind
+    package let kind: ValueReference.Kind
     package let name: String
     package let arn: String
-    /// RFC 3339.
+    /// The time of the change, in RFC 3339 format.
     package let time: String?
     package let isDeleted: Bool
-    /// The version with the label AWSCURRENT, or a parameter's newest.
+    /// The version with the label AWSCURRENT, or a parameter's latest version.
     package let versionID: String?
-    /// The id of the version that has each label.
+    /// Version IDs by label.
     package let labels: [String: String]
 
-    /// - Parameter entry: Of `Changes` or `ParameterChanges` in the answer of WatchSecrets.
-    init?(_ entry: JSONValue, of kind: Reference.Kind) {
+    /// - Parameter entry: An element of `Changes` or `ParameterChanges` in a WatchSecrets response.
+    init?(_ entry: JSONValue, of kind: ValueReference.Kind) {
         func number(_ version: JSONValue?) -> String? { version?.integer(in: 1...Int.max).map { String($0) } }
         guard let name = entry["Name"]?.text, let arn = entry["ARN"]?.text else { return nil }
         (self.kind, self.name, self.arn, time) = (kind, name, arn, entry.time("ChangedDate"))
@@ -48,15 +48,15 @@ package struct SecretChange: Sendable {
     }
 }
 
-/// One answer of WatchSecrets.
+/// One WatchSecrets response.
 package struct ChangePage: Sendable {
     package let changes: [SecretChange]
-    /// Where the next call continues.
+    /// The cursor for the next call.
     package let cursor: String
     /// Whether the call had no cursor or an unusable one, so that changes before ``cursor`` are unknown.
     package let mustReadAgain: Bool
 
-    /// Nil unless every change can be read: the cursor would skip the others.
+    /// Fails unless every change can be parsed, since the cursor would skip the unparsed ones.
     init?(_ members: JSONValue) {
         guard let cursor = members["Cursor"]?.text else { return nil }
         let entries =

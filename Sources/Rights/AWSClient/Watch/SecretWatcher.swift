@@ -1,6 +1,7 @@
 package import Logging
 
-/// Tells a long-running client when to read its secrets again: at each change that the cluster pushes, and otherwise at an interval.
+/// Notifies a long-running client when to reread its secrets: on each change that the cluster pushes, and otherwise at
+/// an interval.
 package struct SecretWatcher: Sendable {
     package enum Event: Sendable {
         case changed([SecretChange])
@@ -8,20 +9,22 @@ package struct SecretWatcher: Sendable {
         case readAgain
     }
 
-    /// The cluster pushes nothing about a change that was made while the client had no right to the secret. A rare read finds that one.
+    /// The cluster does not push changes made while the client had no access to the secret. An infrequent poll catches
+    /// those.
     private static let pollIntervalWhileWatching = Swift.Duration.seconds(15 * 60)
 
     private let pollInterval: Swift.Duration
     private let logger: Logger?
     private var watch: WatchClient
-    private var retry = Schedule(due: .now)
-    private var poll = Schedule(due: .now)
+    private var retry = RetrySchedule(due: .now)
+    private var poll = RetrySchedule(due: .now)
     /// Why the last call failed.
     private var failure: ClientFailure?
 
-    /// - Parameters:
-    ///   - pollInterval: Applies while the cluster is too old to push changes, refuses the call, or does not answer.
-    ///   - credentials: Of a caller that renews them itself; nil lets the watcher fetch its own.
+    /// - Parameter pollInterval: Applies while the cluster is too old to push changes, refuses the call, or does not
+    ///   respond.
+    /// - Parameter credentials: Supplies credentials that the caller renews itself. If nil, the watcher fetches its
+    ///   own.
     package init(
         _ targets: WatchTargets, settings: ClientSettings, nodes: Failover, pollInterval: Swift.Duration, logger: Logger?,
         credentials: (@Sendable () -> AccessCredentials?)? = nil
@@ -40,10 +43,10 @@ package struct SecretWatcher: Sendable {
             if let page, !page.changes.isEmpty, !page.mustReadAgain { return .changed(page.changes) }
             if page?.mustReadAgain == true || poll.due <= .now {
                 let pause = failure == nil ? max(pollInterval, Self.pollIntervalWhileWatching) : pollInterval
-                poll.succeed(at: .now, pause: pause, jitter: .random(in: 0...1))
+                poll.recordSuccess(at: .now, pause: pause, jitter: .random(in: 0...1))
                 return .readAgain
             }
-            // Cancelled: the loop ends.
+            // If the task is cancelled, the loop ends.
             if failure != nil { try? await Task.sleep(until: min(retry.due, poll.due)) }
         }
         await watch.close()
@@ -54,13 +57,13 @@ package struct SecretWatcher: Sendable {
         do throws(ClientFailure) {
             let page = try await watch.next()
             if failure != nil { logger?.notice("watching for changes") }
-            (failure, retry) = (nil, Schedule(due: .now))
+            (failure, retry) = (nil, RetrySchedule(due: .now))
             return page
         } catch {
             if !Task.isCancelled, failure == nil || failure?.code != error.code { report(error) }
             failure = error
-            retry.fail(at: .now, jitter: .random(in: 0...1))
-            poll = Schedule(due: min(poll.due, .now + pollInterval))
+            retry.recordFailure(at: .now, jitter: .random(in: 0...1))
+            poll = RetrySchedule(due: min(poll.due, .now + pollInterval))
             return nil
         }
     }

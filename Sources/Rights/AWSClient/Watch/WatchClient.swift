@@ -4,35 +4,36 @@ internal import NIOCore
 internal import Processes
 internal import Telemetry
 
-/// Calls WatchSecrets from one cursor to the next, on whichever node answers.
+/// Long-polls WatchSecrets, advancing a cursor and failing over between nodes.
 package struct WatchClient: Sendable {
-    /// Load balancers close a connection that is silent for a minute.
+    /// Stays under a minute, after which load balancers close idle connections.
     private static let waitSeconds: Int64 = 55
     /// Credentials must outlast the wait.
     private static let renewalLeadSeconds = waitSeconds + 60
     /// A page of changes with all their labels can exceed the usual limit.
     private static let answerByteCountMax = 16 << 20
-    /// Least time between two waiting calls that bring nothing.
-    private static let emptyCallInterval = Swift.Duration.milliseconds(500)
+    /// Minimum interval between two long polls that return no changes.
+    private static let emptyPollInterval = Swift.Duration.milliseconds(500)
 
     private let targets: WatchTargets
     private let settings: ClientSettings
     private let logger: Logger?
-    private let givenCredentials: (@Sendable () -> AccessCredentials?)?
+    private let credentialsProvider: (@Sendable () -> AccessCredentials?)?
     private var nodes: Failover
     private var cursor: String?
-    private var ownCredentials: AccessCredentials?
+    private var cachedCredentials: AccessCredentials?
     private var connection: HTTPSConnection?
-    /// Whether the last call was answered. If not, the next call does not wait, so that a node that hangs is left within seconds.
+    /// Whether the last call got a response. If not, the next call does not long-poll, so that a hung node is abandoned
+    /// within seconds.
     private var isNodeAnswering = false
 
-    /// - Parameter credentials: Of a caller that renews them itself; nil lets the client fetch its own.
+    /// - Parameter credentials: Supplies credentials that the caller renews itself. If nil, the client fetches its own.
     package init(
         _ targets: WatchTargets, after cursor: String?, settings: ClientSettings, nodes: Failover, logger: Logger?,
         credentials: (@Sendable () -> AccessCredentials?)? = nil
     ) {
         (self.targets, self.cursor, self.settings, self.nodes, self.logger) = (targets, cursor, settings, nodes, logger)
-        givenCredentials = credentials
+        credentialsProvider = credentials
     }
 
     /// Waits for changes, for up to a minute. After a failure, the next call continues from the same cursor.
@@ -42,11 +43,11 @@ package struct WatchClient: Sendable {
         let credentials = try await currentCredentials()
         var nodes = self.nodes
         defer { self.nodes = nodes }
-        let page = try await nodes.ask(logger: logger) { (endpoint: APIEndpoint) async throws(ClientFailure) -> ChangePage in
-            do throws(ClientFailure) { return try await ask(endpoint, as: credentials) } catch {
+        let page = try await nodes.send(logger: logger) { (endpoint: APIEndpoint) async throws(ClientFailure) -> ChangePage in
+            do throws(ClientFailure) { return try await fetchPage(endpoint, as: credentials) } catch {
                 await connection?.close()
                 (connection, isNodeAnswering) = (nil, false)
-                if !error.mayPass { ownCredentials = nil }
+                if !error.isRetryable { cachedCredentials = nil }
                 throw error
             }
         }
@@ -54,13 +55,14 @@ package struct WatchClient: Sendable {
         return page
     }
 
-    private mutating func ask(_ endpoint: APIEndpoint, as credentials: AccessCredentials) async throws(ClientFailure) -> ChangePage {
+    private mutating func fetchPage(_ endpoint: APIEndpoint, as credentials: AccessCredentials) async throws(ClientFailure) -> ChangePage {
         let (wait, start) = (isNodeAnswering ? Self.waitSeconds : 0, ContinuousClock.now)
         let answer = try await call(on: try await connect(to: endpoint), as: credentials, waitSeconds: wait)
         guard answer.status < 500, !answer.isThrottled else { throw ClientFailure(busy: endpoint, refusal: answer.refusal) }
         guard let page = ChangePage(try answer.accepted()) else { throw ClientFailure("the answer of \(endpoint.url) is no list of changes") }
-        // A node that stops or has no leader answers early. Cancelled: the caller's loop ends.
-        if page.isEmpty, wait > 0 { try? await Task.sleep(until: start + Self.emptyCallInterval) }
+        // A node that is stopping or has no leader responds early, so avoid a busy loop. On cancellation the caller's
+        // loop ends.
+        if page.isEmpty, wait > 0 { try? await Task.sleep(until: start + Self.emptyPollInterval) }
         return page
     }
 
@@ -69,7 +71,7 @@ package struct WatchClient: Sendable {
     {
         let deadline = ContinuousClock.now + .seconds(waitSeconds) + .nanoseconds(nodes.answerTimeout.nanoseconds)
         do {
-            return try await withDeadline(deadline, orThrow: NoAnswerInTime()) { [targets, cursor, region = settings.region] in
+            return try await withDeadline(deadline, orThrow: ResponseTimeoutError()) { [targets, cursor, region = settings.region] in
                 try await connection.call("WatchSecrets", of: "Conclave", as: credentials, region: region) { json in
                     if !targets.names.isEmpty { json.member("SecretIds", value: .array(targets.names.map(JSONValue.string))) }
                     if !targets.prefixes.isEmpty { json.member("Prefixes", value: .array(targets.prefixes.map(JSONValue.string))) }
@@ -92,15 +94,15 @@ package struct WatchClient: Sendable {
         return new
     }
 
-    /// Credentials without an end are read again each time, since another program may renew them in their file.
+    /// Credentials without an expiry are reread on every call, since another program may replace them in their file.
     private mutating func currentCredentials() async throws(ClientFailure) -> AccessCredentials {
-        if let givenCredentials {
-            guard let credentials = givenCredentials() else { throw ClientFailure("there are no credentials yet", mayPass: true) }
+        if let credentialsProvider {
+            guard let credentials = credentialsProvider() else { throw ClientFailure("there are no credentials yet", isRetryable: true) }
             return credentials
         }
-        if let kept = ownCredentials, kept.expiry != nil, kept.isGood(at: WallClock.seconds + Self.renewalLeadSeconds) { return kept }
+        if let cached = cachedCredentials, cached.expiry != nil, cached.isValid(at: WallClock.seconds + Self.renewalLeadSeconds) { return cached }
         let new = try await nodes.fetchCredentials(settings, logger: logger)
-        ownCredentials = new
+        cachedCredentials = new
         return new
     }
 

@@ -1,8 +1,9 @@
 internal import ByteCodec
 
-/// A caller whose rights are decided after its call has ended: `account | access key id | kind | members`. It holds no credential.
+/// Encodes a caller that is authorized after its call has ended, as `account | access key id | kind | members`. The
+/// encoding contains no credentials.
 extension Principal {
-    private enum Tag: UInt8 {
+    private enum KindTag: UInt8 {
         case root = 1
         case user = 2
         case session = 3
@@ -14,24 +15,24 @@ extension Principal {
         bytes.write(account)
         bytes.write(accessKeyID)
         switch kind {
-        case .root: bytes.write(Tag.root.rawValue)
+        case .root: bytes.write(KindTag.root.rawValue)
         case .user(let user):
-            bytes.write(Tag.user.rawValue)
+            bytes.write(KindTag.user.rawValue)
             for text in [user.id, user.name, user.path] { bytes.write(text) }
         case .session(let session):
-            bytes.write(Tag.session.rawValue)
+            bytes.write(KindTag.session.rawValue)
             bytes.write(session.key != nil)
             session.encode(to: &bytes)
-        case .anonymous: bytes.write(Tag.anonymous.rawValue)
+        case .anonymous: bytes.write(KindTag.anonymous.rawValue)
         }
         return bytes
     }
 
-    /// - Returns: Nil for what ``encode()`` did not write.
+    /// - Returns: Nil if the bytes were not produced by ``encode()``.
     package static func decode(_ bytes: [UInt8], partition: String) -> Principal? {
         try? ByteReader.decode(bytes.span.bytes) { reader throws(DecodingFailure) -> Principal in
             let (account, accessKeyID) = (try reader.text(), try reader.text())
-            guard let tag = Tag(rawValue: try reader.number()) else { throw .unknownValue }
+            guard let tag = KindTag(rawValue: try reader.number()) else { throw .unknownValue }
             let kind: Kind
             switch tag {
             case .root: kind = .root

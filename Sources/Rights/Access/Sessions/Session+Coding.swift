@@ -1,19 +1,20 @@
 internal import ByteCodec
 
-/// A session as its token carries it. Only what this server sealed is read, so no length has a limit of its own.
+/// The encoding of a session inside its token. Only data that this server sealed is decoded, so lengths need no limits
+/// of their own.
 extension Session {
     func encode(to bytes: inout [UInt8]) {
         switch source {
         case .role(let id, let name):
-            bytes.write(Tag.role)
+            bytes.write(SourceTag.role)
             bytes.write(id)
             bytes.write(name)
-        case .root: bytes.write(Tag.root)
+        case .root: bytes.write(SourceTag.root)
         case .user(let user):
-            bytes.write(Tag.user)
+            bytes.write(SourceTag.user)
             bytes.write(user)
         case .federatedUser(let user):
-            bytes.write(Tag.federatedUser)
+            bytes.write(SourceTag.federatedUser)
             bytes.write(optional: user) { $0.write($1) }
         }
         bytes.write(name)
@@ -33,12 +34,13 @@ extension Session {
             $0.write($1.subject)
             $0.write($1.audience)
         }
-        // Format 2 of tokens has it, and format 1 ends here.
+        // Only token format 2 includes the key.
         if let key {
             bytes.write(key.id)
             bytes.write(key.account)
         }
-        // From level 8 on, in either format. The zero tells a sign-in from a runner's claim, which begins with the length of an account.
+        // Written from feature level 8 on, in either format. The leading zero distinguishes a sign-in from a runner
+        // claim, which starts with the length of an account ID.
         if let signIn {
             bytes.write(UInt8(0))
             bytes.write(field: signIn.id)
@@ -57,10 +59,10 @@ extension Session {
     init(decoding reader: inout ByteReader, hasKey: Bool) throws(DecodingFailure) {
         let source: Source =
             switch try reader.number(UInt8.self) {
-            case Tag.role: .role(id: try reader.text(), name: try reader.text())
-            case Tag.root: .root
-            case Tag.user: .user(try reader.user())
-            case Tag.federatedUser: .federatedUser(of: try reader.optional { reader throws(DecodingFailure) in try reader.user() })
+            case SourceTag.role: .role(id: try reader.text(), name: try reader.text())
+            case SourceTag.root: .root
+            case SourceTag.user: .user(try reader.user())
+            case SourceTag.federatedUser: .federatedUser(of: try reader.optional { reader throws(DecodingFailure) in try reader.user() })
             default: throw .unknownValue
             }
         self.init(source, name: try reader.text(), issuedAt: try reader.number(), expiresAt: try reader.number())
@@ -74,9 +76,9 @@ extension Session {
             WebIdentity(provider: try reader.text(), subject: try reader.text(), audience: try reader.text())
         }
         if hasKey { key = LongTermKey(id: try reader.text(), account: try reader.text()) }
-        var ahead = reader
-        if (try? ahead.number(UInt8.self)) == 0 {
-            reader = ahead
+        var lookahead = reader
+        if (try? lookahead.number(UInt8.self)) == 0 {
+            reader = lookahead
             signIn = SignIn(
                 id: try reader.field(), account: try reader.text(), person: try reader.text(), hasSecondFactor: try reader.flag(),
                 endsAt: try reader.number())
@@ -84,7 +86,7 @@ extension Session {
         if !reader.isAtEnd { runnerClaim = RunnerClaim(account: try reader.text(), number: try reader.number(), nonce: try reader.number()) }
     }
 
-    private enum Tag {
+    private enum SourceTag {
         static let role: UInt8 = 1
         static let root: UInt8 = 2
         static let user: UInt8 = 3

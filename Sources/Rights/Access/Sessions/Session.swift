@@ -1,8 +1,9 @@
-/// What temporary credentials stand for: who has them, for how long, and what they are narrowed down to.
+/// Describes temporary credentials: who holds them, for how long, and how they are restricted.
 ///
-/// What the session may do is not here: it follows, at each request, from the policies that its role or user has then.
+/// Permissions are not stored here. Each request is authorized against the current policies of the session's role or
+/// user.
 package struct Session: Hashable, Sendable {
-    /// Whose rights the session has, or a part of them.
+    /// The identity from which the session gets its permissions, or a subset of them.
     package enum Source: Hashable, Sendable {
         /// A role, by its unique id `AROA...` and its name (AssumeRole, AssumeRoleWithWebIdentity).
         case role(id: String, name: String)
@@ -10,11 +11,11 @@ package struct Session: Hashable, Sendable {
         case root
         /// A user (GetSessionToken).
         case user(Principal.User)
-        /// Somebody whom a user vouches for, or the root when there is none (GetFederationToken).
+        /// A federated user, created by the given user, or by the root if that is nil (GetFederationToken).
         case federatedUser(of: Principal.User?)
     }
 
-    /// Somebody whom an identity provider vouches for.
+    /// A subject authenticated by an identity provider.
     package struct WebIdentity: Hashable, Sendable {
         /// The provider's ARN: `aws:FederatedProvider`.
         package var provider: String
@@ -30,10 +31,10 @@ package struct Session: Hashable, Sendable {
         }
     }
 
-    /// An access key that does not end by itself.
+    /// An access key that does not expire.
     package struct LongTermKey: Hashable, Sendable {
         package var id: String
-        /// 12 digits.
+        /// The 12-digit account ID.
         package var account: String
 
         package init(id: String, account: String) {
@@ -44,7 +45,7 @@ package struct Session: Hashable, Sendable {
 
     /// A runner's claim on one invocation of a function.
     package struct RunnerClaim: Hashable, Sendable {
-        /// Of the function, 12 digits.
+        /// The 12-digit ID of the function's account.
         package var account: String
         package var number: UInt64
         package var nonce: UInt64
@@ -55,13 +56,13 @@ package struct Session: Hashable, Sendable {
     /// A person's sign-in through the company's identity provider.
     package struct SignIn: Hashable, Sendable {
         package var id: [UInt8]
-        /// Of the role that the person chose, 12 digits. The account gets a new revision when the sign-in is ended.
+        /// The 12-digit account ID of the role that the person chose. Ending the sign-in bumps that account's revision.
         package var account: String
-        /// As the audit trail names them.
+        /// The person's name in the audit trail.
         package var person: String
         /// `aws:MultiFactorAuthPresent`.
         package var hasSecondFactor: Bool
-        /// In seconds since 1970. No credentials that come from the sign-in last longer.
+        /// Expiry in seconds since 1970. No credentials derived from the sign-in outlast it.
         package var endsAt: Int64
 
         package init(id: [UInt8], account: String, person: String, hasSecondFactor: Bool, endsAt: Int64) {
@@ -70,28 +71,29 @@ package struct Session: Hashable, Sendable {
     }
 
     package var source: Source
-    /// The role session's name, or the federated user's. Empty for what GetSessionToken gives, `console` for GetConsoleSession.
+    /// The name of the role session or federated user. Empty for GetSessionToken; `console` for GetConsoleSession.
     package var name: String
     /// In seconds since 1970: `aws:TokenIssueTime`.
     package var issuedAt: Int64
-    /// In seconds since 1970. From this second on the credentials are of no use.
+    /// In seconds since 1970. The credentials are invalid from this second on.
     package var expiresAt: Int64
-    /// A policy document that the session is narrowed down to.
+    /// An inline session policy that restricts the session.
     package var policy: String?
-    /// ARNs of managed policies that do the same, together with ``policy``.
+    /// ARNs of managed policies that restrict the session, together with ``policy``.
     package var managedPolicies: [String] = []
     package var tags: [SessionTag] = []
-    /// Keys of the tags that a session has which this one opens.
+    /// Keys of the tags that are inherited by sessions opened from this one.
     package var transitiveTagKeys: [String] = []
     package var sourceIdentity: String?
-    /// Whether it was opened from another session.
+    /// Whether this session was opened from another session.
     package var isChained = false
     package var webIdentity: WebIdentity?
-    /// What the session was opened with, or the first of those that led to it: it ends with that key. Nil if there was none, and if it is not known.
+    /// The long-term key that opened this session, or the first session in its chain. The session ends with that key.
+    /// Nil if there was no such key or it is unknown.
     package var key: LongTermKey?
-    /// Of a function's session, and of those opened from it: they end with that claim.
+    /// Set for a function's session and for sessions opened from it, which all end with this claim.
     package var runnerClaim: RunnerClaim?
-    /// Of a person's session, and of those opened from it: they end with that sign-in.
+    /// Set for a person's session and for sessions opened from it, which all end with this sign-in.
     package var signIn: SignIn?
 
     package init(_ source: Source, name: String = "", issuedAt: Int64, expiresAt: Int64) {
@@ -102,7 +104,7 @@ package struct Session: Hashable, Sendable {
     }
 }
 
-/// A tag that somebody has for one session.
+/// A principal tag that applies for one session.
 package struct SessionTag: Hashable, Sendable {
     package var key: String
     package var value: String

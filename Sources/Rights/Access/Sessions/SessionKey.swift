@@ -1,6 +1,6 @@
 import Crypto
 
-/// A master key of ``SessionTokens``, from which each token has a key of its own and a secret access key.
+/// A master key of ``SessionTokens``, from which each token's encryption key and secret access key are derived.
 struct SessionKey: Sendable {
     let number: UInt32
     private let master: HMACKey
@@ -17,9 +17,9 @@ struct SessionKey: Sendable {
         expiresAtMax = key.expiresAtMax
     }
 
-    func vouches(for session: Session) -> Bool { session.issuedAt <= issuedAtMax && session.expiresAt <= expiresAtMax }
+    func isValid(for session: Session) -> Bool { session.issuedAt <= issuedAtMax && session.expiresAt <= expiresAtMax }
 
-    /// Lends `body` the key that the token with this salt is sealed under.
+    /// Calls `body` with the key that seals the token with this salt.
     func withTokenKey<Result, Failure: Error>(_ salt: RawSpan, _ body: (RawSpan) throws(Failure) -> Result) throws(Failure) -> Result {
         try KBKDF.withDerivedKey(from: master, label: Self.tokenLabel.span.bytes, context: salt, body)
     }

@@ -3,24 +3,28 @@ package import Crypto
 internal import Encodings
 internal import Threads
 
-/// Makes and opens the session tokens of temporary credentials.
+/// Issues and opens the session tokens of temporary credentials.
 ///
-/// A token carries everything that it stands for, sealed under a key of the cluster, and the secret access key follows from that key and
-/// the token's salt. So any node knows who signed a request without looking it up, and making credentials writes nothing.
+/// A token carries the whole session, sealed under a cluster key, and the secret access key is derived from that key
+/// and the token's salt. Any node can therefore identify the signer without a lookup, and issuing credentials writes no
+/// state.
 ///
-///     format | number of the master key (4) | salt (16) | nonce (12) | key id, account and session, sealed | tag (16)        in base64url
+/// The layout, in base64url, is:
+/// `format | master key number (4) | salt (16) | nonce (12) | sealed key id, account and session | tag (16)`
 ///
-/// Format 2 names the long-term key with which the session was opened; format 1, which is still written for sessions without one, does not.
+/// Format 2 includes the long-term key that opened the session. Format 1 does not, and is still written for sessions
+/// without one.
 ///
-/// Each token has a key of its own, derived with its salt, so no limit on random nonces is ever reached. Safe from any thread.
+/// Each token has its own key, derived from its salt, so the limit on random nonces is never reached. Thread-safe.
 package final class SessionTokens: Sendable {
-    /// A key of the cluster that tokens are made under.
+    /// A cluster key under which tokens are issued.
     package struct MasterKey: Sendable {
-        /// Its number among those that there were.
+        /// The key's number among all past and present master keys.
         package var number: UInt32
         /// 32 bytes, used for nothing else.
         package var bytes: SecretBytes
-        /// Bounds on the sessions that it vouches for, in seconds since 1970. They keep whoever has a retired key from using it for ever.
+        /// Upper bounds on the times of sessions that this key covers, in seconds since 1970. They keep anyone who
+        /// obtains a retired key from using it indefinitely.
         package var issuedAtMax = Int64.max
         package var expiresAtMax = Int64.max
 
@@ -30,10 +34,10 @@ package final class SessionTokens: Sendable {
         }
     }
 
-    /// Longest token, in characters: AWS's own limit (iam-api.md 10.2).
+    /// Maximum token length in characters, the same as AWS's (iam-api.md 10.2).
     package static let characterCountMax = 4_096
-    /// Most opened tokens that are kept; when there are more, all are dropped and opened again.
-    static let openedCountMax = 4_096
+    /// Maximum number of cached tokens. When it is exceeded, the whole cache is cleared.
+    static let cachedCountMax = 4_096
 
     private static let format: UInt8 = 1
     private static let formatWithKey: UInt8 = 2
@@ -44,28 +48,29 @@ package final class SessionTokens: Sendable {
     private let current: SessionKey
     private let keys: [UInt32: SessionKey]
     private let partition: String
-    /// Says where tokens are good, and for what: authenticated with each, and not in it.
-    private let place: [UInt8]
-    /// By access key id. A session then costs hardly more than a long-term key, and its caller is one object for all its requests.
-    private let opened = SharedCache<String, (token: String, key: AccessKey)>(countMax: openedCountMax)
+    /// Additional authenticated data that binds each token to its purpose, cluster and region. It is not stored in the
+    /// token.
+    private let associatedData: [UInt8]
+    /// Opened tokens by access key ID. The cache makes a session nearly as cheap as a long-term key, and lets all its
+    /// requests share one principal.
+    private let cache = SharedCache<String, (token: String, key: AccessKey)>(countMax: cachedCountMax)
 
-    /// - Parameters:
-    ///   - masterKey: Makes new tokens.
-    ///   - others: Keys whose tokens open, too. Without a key all its tokens are worth nothing.
-    ///   - partition: That of callers' ARNs.
+    /// - Parameter masterKey: The key for new tokens.
+    /// - Parameter others: Further keys whose tokens are accepted. Omitting a key invalidates all its tokens.
+    /// - Parameter partition: The partition to use in callers' ARNs.
     package init(masterKey: MasterKey, others: [MasterKey] = [], cluster: String, region: String, partition: String = "aws") {
         current = SessionKey(masterKey)
         keys = Dictionary((others.map(SessionKey.init) + [current]).map { ($0.number, $0) }, uniquingKeysWith: { $1 })
         self.partition = partition
-        var place: [UInt8] = []
-        for field in ["conclave/v1/session-token", cluster, region] { place.write(field) }
-        self.place = place
+        var binding: [UInt8] = []
+        for field in ["conclave/v1/session-token", cluster, region] { binding.write(field) }
+        self.associatedData = binding
     }
 
-    /// New credentials for a session in an account.
+    /// Issues credentials for a session in an account.
     ///
-    /// - Parameter accessKeyID: New, and that of a temporary key: `ASIA...`.
-    /// - Throws: ``OversizedSessionToken`` for more policies and tags than a token holds.
+    /// - Parameter accessKeyID: A fresh temporary key ID (`ASIA...`).
+    /// - Throws: ``OversizedSessionToken`` if the policies and tags do not fit into a token.
     package func issue(
         _ session: Session, in account: String, accessKeyID: String
     ) throws(OversizedSessionToken) -> TemporaryCredentials {
@@ -78,10 +83,10 @@ package final class SessionTokens: Sendable {
         claims.write(accessKeyID)
         claims.write(account)
         session.encode(to: &claims)
-        let place = place
+        let binding = associatedData
         current.withTokenKey(salt.span.bytes) {
             AESGCM.seal(
-                claims.span.bytes, key: $0, nonce: random.span.bytes.extracting(salt.count..<random.count), aad: place.span.bytes, appendingTo: &token
+                claims.span.bytes, key: $0, nonce: random.span.bytes.extracting(salt.count..<random.count), aad: binding.span.bytes, appendingTo: &token
             )
         }
         let text = Base64URL.encode(token)
@@ -90,13 +95,14 @@ package final class SessionTokens: Sendable {
             accessKeyID: accessKeyID, secret: current.secret(salt.span.bytes), sessionToken: text, expiresAt: session.expiresAt)
     }
 
-    /// The access key that a token belongs to, whether it has expired or not; that is the verifier's to judge, after the signature.
+    /// Returns the access key for a token, even an expired one; the verifier checks expiry after the signature.
     ///
-    /// - Returns: Nil for what this cluster did not make here, for a token that was changed, and for one that belongs to another key.
+    /// - Returns: Nil if the token was not issued by this cluster in this region, was modified, or belongs to another
+    ///   access key.
     package func open(_ token: String, of accessKeyID: String) -> AccessKey? {
-        if let known = opened.value(for: accessKeyID, where: { $0.token == token }) { return known.key }
+        if let cached = cache.value(for: accessKeyID, where: { $0.token == token }) { return cached.key }
         guard let key = read(token, of: accessKeyID) else { return nil }
-        opened.insert((token, key), for: accessKeyID)
+        cache.insert((token, key), for: accessKeyID)
         return key
     }
 
@@ -111,26 +117,26 @@ package final class SessionTokens: Sendable {
         let contents = try? ByteReader.decode(claims.span.bytes) { reader throws(DecodingFailure) in
             (accessKeyID: try reader.text(), account: try reader.text(), session: try Session(decoding: &reader, hasKey: hasKey))
         }
-        guard let contents, contents.accessKeyID == accessKeyID, key.vouches(for: contents.session) else { return nil }
+        guard let contents, contents.accessKeyID == accessKeyID, key.isValid(for: contents.session) else { return nil }
         let principal = Principal(.session(contents.session), in: contents.account, accessKeyID: accessKeyID, partition: partition)
         return AccessKey(secret: key.secret(salt.span.bytes), of: principal, generation: 0)
     }
 
     private func open(_ token: RawSpan, _ salt: [UInt8], _ key: SessionKey) -> [UInt8]? {
         var claims: [UInt8] = []
-        let place = place
+        let binding = associatedData
         do throws(CryptoError) {
             try key.withTokenKey(salt.span.bytes) { key throws(CryptoError) in
                 try AESGCM.open(
                     token.extracting(Self.claimsOffset..<token.byteCount), key: key, nonce: token.extracting(Self.nonceOffset..<Self.claimsOffset),
-                    aad: place.span.bytes, into: &claims)
+                    aad: binding.span.bytes, into: &claims)
             }
         } catch { return nil }
         return claims
     }
 }
 
-/// What a caller of AWS Security Token Service gets.
+/// The credentials that AWS Security Token Service returns to a caller.
 package struct TemporaryCredentials: Sendable {
     package let accessKeyID: String
     package let secret: SecretBytes
@@ -141,10 +147,10 @@ package struct TemporaryCredentials: Sendable {
 
 /// PackedPolicyTooLarge: a session has more policies and tags than fit into its token.
 package struct OversizedSessionToken: Error, Hashable, Sendable {
-    /// What the token would have.
+    /// The length that the token would have had.
     package let characterCount: Int
 
-    /// AWS's sentence.
+    /// AWS's error message.
     package var message: String {
         "Serialized token too large for session. Token size of \(characterCount) bytes exceeds the maximum allowed limit of "
             + "\(SessionTokens.characterCountMax) bytes."

@@ -1,22 +1,26 @@
 package import JSON
 
-/// What policies can ask about a token: its claims that are a string, a number, a Boolean or a list of these, and the keys that AWS adds.
+/// The token claims that policy conditions can test: strings, numbers, Booleans and lists of these, plus the keys that
+/// AWS adds.
 package struct Claims: Hashable, Sendable {
-    /// Numbers and Booleans count as their text.
+    /// Numbers and Booleans are represented as text.
     package enum Value: Hashable, Sendable {
         case one(String)
         case list([String])
     }
 
-    /// By name, in lower case.
+    /// Top-level claims by lower-case name.
     package private(set) var values: [String: Value] = [:]
-    /// Claims inside objects, by their path in lower case: `realm_access.roles`. An object itself stands for the list of its members' names.
+    /// Claims inside objects, by lower-case path, such as `realm_access.roles`. An object's own value is the list of
+    /// its member names.
     package private(set) var nested: [String: Value] = [:]
-    /// The names and paths of claims that have another form, or that the token only refers to (OpenID Connect Core, section 5.6.2).
+    /// Names and paths of claims that have an unsupported form, or that the token only refers to (OpenID Connect Core,
+    /// section 5.6.2).
     package private(set) var unreadable: Set<String> = []
 
-    /// - Parameter audience: The client that has the token.
-    /// - Throws: ``WebIdentityFailure/ambiguousClaims``: condition keys ignore case, and a second spelling must not get around a Deny.
+    /// - Parameter audience: The client that holds the token.
+    /// - Throws: ``WebIdentityFailure/ambiguousClaims`` if two names differ only in case. Condition keys ignore case,
+    ///   and a second spelling must not bypass a Deny.
     package init(_ claims: JSONValue, audience: String) throws(WebIdentityFailure) {
         guard case .object(let members) = claims else { throw .invalid }
         var names: Set<String> = []
@@ -26,7 +30,7 @@ package struct Claims: Hashable, Sendable {
             values[name] = Value(member.value)
             if values[name] == nil { addNested(member.value, at: name, depth: 1) }
         }
-        if case .object(let elsewhere) = claims["_claim_names"] { unreadable.formUnion(elsewhere.map { $0.name.lowercased() }) }
+        if case .object(let externalClaims) = claims["_claim_names"] { unreadable.formUnion(externalClaims.map { $0.name.lowercased() }) }
         // As in AWS: `aud` is `azp` where the token has that, and `oaud` is the token's own `aud`.
         values["aud"] = .one(audience)
         values["oaud"] = claims["aud"]?.texts.map { $0.count == 1 ? .one($0[0]) : .list($0) }
@@ -38,7 +42,7 @@ package struct Claims: Hashable, Sendable {
 
     private mutating func addNested(_ json: JSONValue, at path: String, depth: Int) {
         guard case .object(let members) = json else {
-            // Two spellings of one path must not get around a Deny.
+            // Two spellings of one path must not bypass a Deny.
             if let value = Value(json), nested[path] == nil { nested[path] = value } else if json.kind != .null { unreadable.insert(path) }
             return
         }
@@ -48,12 +52,13 @@ package struct Claims: Hashable, Sendable {
         for member in members { addNested(member.value, at: "\(path).\(member.name.lowercased())", depth: depth + 1) }
     }
 
-    /// - Parameter name: In lower case.
+    /// - Parameter name: The claim's name in lower case.
     package subscript(name: String) -> Value? { values[name] }
 }
 
 extension Claims.Value {
-    /// - Returns: Nil for null, an object, or a list of nothing else. Of a mixed list the rest counts, so that a Deny still finds it.
+    /// Fails for null, an object, or a non-empty list without scalars. A mixed list keeps its scalars, so that a Deny
+    /// still matches them.
     fileprivate init?(_ json: JSONValue) {
         if case .array(let elements) = json {
             let texts = elements.compactMap(\.scalarText)

@@ -1,30 +1,30 @@
 internal import JSON
 
-/// Somebody whom an identity provider vouches for, once its signature has been found right.
+/// A subject authenticated by an identity provider, after the token's signature has been verified.
 package struct WebIdentity: Hashable, Sendable {
     /// The provider's URL.
     package let issuer: String
-    /// The provider's name for them: `<issuer without https://>:sub`.
+    /// The provider's identifier for the subject: `<issuer without https://>:sub`.
     package let subject: String
-    /// The client that the token was made for: `<issuer>:aud`.
+    /// The client that the token was issued to: `<issuer>:aud`.
     package let audience: String
     /// The condition keys `<issuer>:<claim>` of trust policies.
     package let claims: Claims
     package let tags: [SessionTag]
     package let transitiveTagKeys: [String]
     package let sourceIdentity: String?
-    /// ARNs of the roles that the provider lets them into; nil when it leaves that to the roles.
+    /// ARNs of the roles that the provider allows the subject to assume; nil if only the roles' trust policies decide.
     package let roles: [String]?
-    /// The pod that a service-account token of Kubernetes is bound to.
+    /// The pod that a Kubernetes service-account token is bound to.
     package let pod: Pod?
 
     package struct Pod: Hashable, Sendable {
         package let name: String
-        /// Another one for each pod that ever has the name.
+        /// Differs between pods that reuse the same name.
         package let uid: String
     }
 
-    /// - Throws: ``WebIdentityFailure/invalid`` or ``WebIdentityFailure/malformedTags`` for claims of another form, and
+    /// - Throws: ``WebIdentityFailure/invalid`` or ``WebIdentityFailure/malformedTags`` for malformed claims, or
     ///   ``WebIdentityFailure/ambiguousClaims``.
     init(_ claims: JSONValue, issuer: String, audience: String) throws(WebIdentityFailure) {
         switch claims["sub"] {
@@ -44,16 +44,17 @@ package struct WebIdentity: Hashable, Sendable {
         if let name = pod?["name"]?.text, let uid = pod?["uid"]?.text { self.pod = Pod(name: name, uid: uid) } else { self.pod = nil }
     }
 
-    /// Refuses a role that the provider does not let them into, whoever that role trusts.
+    /// Rejects a role that the token's roles claim does not list, regardless of the role's trust policy.
     package func checkIsAllowed(role arn: String) throws(WebIdentityFailure) {
         guard roles?.contains(arn) ?? true else { throw .roleNotListed }
     }
 
-    // MARK: Claims of AWS
+    // MARK: AWS-specific claims
 
     private static let tagsClaim = "https://aws.amazon.com/tags"
 
-    /// Nested, each value in a list of its own; or flat, for providers that cannot nest (IAM User Guide, "Pass session tags in AWS STS").
+    /// Parses session tags in the nested format, where each value is a one-element list, or in the flat format for
+    /// providers that cannot nest claims (IAM User Guide, "Pass session tags in AWS STS").
     private static func tags(_ claims: JSONValue) throws(WebIdentityFailure) -> ([SessionTag], transitiveKeys: [String]) {
         guard case .object(let members) = claims else { throw .invalid }
         var tags: [SessionTag] = []
@@ -82,7 +83,7 @@ package struct WebIdentity: Hashable, Sendable {
         return (tags, transitiveKeys)
     }
 
-    /// A list, or one text with semicolons. What is neither lets nobody in.
+    /// Parses the roles claim: a list, or a semicolon-separated string. Any other form allows no role.
     private static func roles(_ claim: JSONValue?) -> [String]? {
         switch claim {
         case nil, .null: return nil
@@ -100,7 +101,7 @@ package struct WebIdentity: Hashable, Sendable {
 }
 
 extension JSONValue {
-    /// A string, or a list of strings. Nil for anything else.
+    /// The value as a list, if it is a string or a list of strings; otherwise nil.
     var texts: [String]? {
         switch self {
         case .string(let text): return [text]

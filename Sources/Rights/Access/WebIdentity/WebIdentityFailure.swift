@@ -1,43 +1,45 @@
-/// Why a token of an identity provider is not accepted, with AWS's answer. All of them are the caller's fault: 400.
+/// The reason why an identity provider's token is rejected, with AWS's error for it. All are client errors (status
+/// 400).
 ///
-/// The texts are those of AWS in autumn 2026 (iam-api.md 10.4). Until the signature is found right, whatever depends on the provider has the
-/// same one, so that a stranger does not learn which providers an account has, and which keys they have.
+/// The messages are AWS's as of autumn 2026 (iam-api.md 10.4). Until the signature is verified, all provider-dependent
+/// failures share one message, so that unauthenticated callers cannot learn an account's providers or their keys.
 package enum WebIdentityFailure: Error, Hashable, Sendable {
-    /// Not three parts of base64url, of which the first two are JSON objects; or a header that asks for more than a signature.
-    case notToken
+    /// The token is not three base64url parts of which the first two are JSON objects, or its header lists critical
+    /// extensions.
+    case malformedToken
     case unsigned
     case missingClaim(String)
-    /// The issuer has no `https://` before its name.
+    /// The issuer does not start with `https://`.
     case insecureIssuer
-    /// A time that is not a number of whole seconds.
+    /// A time claim cannot be read as a number of seconds.
     case malformedTime
     case expired(now: Int64, expiresAt: Int64)
     case notYetValid(now: Int64, validFrom: Int64)
     case issuedInFuture(Int64)
     case emptyAudience
-    /// Several audiences, and no `azp` that says which of them has the token.
+    /// The token has several audiences and no `azp` that names its holder.
     case ambiguousAudience
-    /// An audience that is no client of the provider.
+    /// The audience is not a registered client ID of the provider.
     case unknownAudience
-    /// The provider has no key of that name.
+    /// The provider has no key with that ID.
     case unknownKey
-    /// Another algorithm, a wrong signature, or claims of another form.
+    /// The algorithm is unsupported, the signature is wrong, or a claim is malformed.
     case invalid
     /// Two claims whose names differ only in case.
     case ambiguousClaims
     case malformedTags
     case malformedSourceIdentity
-    /// The provider lets its user into other roles only.
+    /// The token's roles claim does not list the requested role.
     case roleNotListed
 
-    /// The name of AWS's error.
+    /// AWS's error code.
     package var code: String {
         if case .expired = self { "ExpiredTokenException" } else { "InvalidIdentityToken" }
     }
 
     package var message: String {
         switch self {
-        case .notToken: "The ID Token provided is not a valid JWT. (You may see this error if you sent an Access Token)"
+        case .malformedToken: "The ID Token provided is not a valid JWT. (You may see this error if you sent an Access Token)"
         case .unsigned: "We don't accept unsigned JWTs"
         case .missingClaim(let name): "Missing a required claim: \(name)"
         case .insecureIssuer: "Issuer must start with https://"

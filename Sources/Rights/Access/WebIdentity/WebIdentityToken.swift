@@ -2,40 +2,40 @@ internal import Crypto
 internal import Encodings
 internal import JSON
 
-/// A JSON Web Token by which an identity provider vouches for somebody (RFC 7519; OpenID Connect Core, section 2).
+/// A JSON Web Token issued by an identity provider (RFC 7519; OpenID Connect Core, section 2).
 ///
-/// Anyone may send one. So ``init(_:now:)`` believes nothing, and refuses what is wrong whoever the provider is; what ``verify(by:audiences:)``
-/// refuses depends on the provider.
+/// Tokens are untrusted input. ``init(_:now:)`` runs the checks that do not depend on the provider, and
+/// ``verify(by:audiences:)`` runs those that do.
 package struct WebIdentityToken: Sendable {
-    /// Longest token that AssumeRoleWithWebIdentity takes, in characters.
+    /// Maximum token length that AssumeRoleWithWebIdentity accepts, in characters.
     package static let characterCountMax = 20_000
-    /// How far the clocks of provider and server may differ, each way, in seconds.
-    package static let graceSeconds: Int64 = 300
+    /// Allowed clock skew between provider and server, in either direction.
+    package static let clockSkewSeconds: Int64 = 300
 
     /// The URL of the provider that the token claims to be from.
     package let issuer: String
 
-    /// The client that the token claims to be made for.
+    /// The client that the token claims to be issued to.
     package let audience: String
     private let header: JSONValue
     private let claims: JSONValue
-    /// Header and claims as they were sent.
+    /// The header and claims exactly as they were sent.
     private let signedText: [UInt8]
     private let signature: [UInt8]
 
     /// - Parameter now: In seconds since 1970.
-    /// - Throws: The answer to give, first fault first, in AWS's order.
+    /// - Throws: The first failure found; checks run in AWS's order.
     package init(_ token: String, now: Int64) throws(WebIdentityFailure) {
         var text = Array(token.utf8)
-        // Shells write a line end behind it, and clients send the file as it is.
+        // Shells append a newline to the token file, and clients send the file unchanged.
         while text.last == ASCII.newline || text.last == UInt8(ascii: "\r") { text.removeLast() }
-        guard text.count <= Self.characterCountMax else { throw .notToken }
+        guard text.count <= Self.characterCountMax else { throw .malformedToken }
         let parts = text.span.bytes.pieces(of: 0..<text.count, at: ASCII.dot, countMax: 4)
         guard parts.count == 3, let header = Self.object(text, parts[0]), let claims = Self.object(text, parts[1]),
             let signature = Base64URL.decode(text.span.bytes.extracting(parts[2])), let algorithm = header["alg"]?.text,
-            // Extensions that must be understood (RFC 7515, section 4.1.11). None is.
+            // `crit` lists extensions that must be understood (RFC 7515, section 4.1.11), and none is supported.
             header["crit"] == nil
-        else { throw .notToken }
+        else { throw .malformedToken }
         guard algorithm.lowercased() != "none", !signature.isEmpty else { throw .unsigned }
         guard let issuer = claims["iss"]?.text else { throw .missingClaim("iss") }
         guard issuer.hasPrefix("https://") else { throw .insecureIssuer }
@@ -59,33 +59,34 @@ package struct WebIdentityToken: Sendable {
         return value
     }
 
-    /// The issuer of a token that the caller has from a trusted source. Nothing else of the token is checked.
+    /// Extracts the issuer from a token that came from a trusted source. Does not validate the token.
     package static func issuer(of token: String) -> String? {
         let text = Array(token.utf8)
         let parts = text.span.bytes.pieces(of: 0..<text.count, at: ASCII.dot, countMax: 4)
         return parts.count == 3 ? object(text, parts[1])?["iss"]?.text : nil
     }
 
-    /// Whom the provider vouches for.
+    /// Verifies the signature and the audience, and returns the authenticated identity.
     ///
-    /// - Parameters:
-    ///   - keys: Those of the provider whose URL is ``issuer``.
-    ///   - audiences: The clients that the provider is registered for.
+    /// - Parameter keys: The keys of the provider whose URL is ``issuer``.
+    /// - Parameter audiences: The client IDs registered for the provider.
     package func verify(by keys: JSONWebKeySet, audiences: [String]) throws(WebIdentityFailure) -> WebIdentity {
         guard let algorithm = Algorithm(rawValue: header["alg"]?.text ?? "") else { throw .invalid }
         guard let key = keys.key(named: header["kid"]?.text) else { throw .unknownKey }
-        guard key.kind == algorithm.kind, key.accepts(signature, of: signedText.span.bytes, hash: algorithm.hash) else { throw .invalid }
-        // Only who has a token of the provider's may learn which clients it has.
+        guard key.kind == algorithm.kind, key.isValidSignature(signature, of: signedText.span.bytes, hash: algorithm.hash) else { throw .invalid }
+        // Check the audience after the signature, so that only holders of a genuine token can learn the provider's
+        // client IDs.
         guard audiences.contains(audience) else { throw .unknownAudience }
         return try WebIdentity(claims, issuer: issuer, audience: audience)
     }
 
-    /// Whether the provider may have signed with a key that it published after these. A token that names no key shows that only by failing.
+    /// Whether the token may be signed with a key published after `keys`. For a token without a `kid`, the only sign of
+    /// that is a failed verification.
     package func mayHaveNewerKey(than keys: JSONWebKeySet) -> Bool {
         if let id = header["kid"]?.text { return keys.key(named: id) == nil }
         guard let algorithm = Algorithm(rawValue: header["alg"]?.text ?? "") else { return false }
         guard let key = keys.key(named: nil), key.kind == algorithm.kind else { return true }
-        return !key.accepts(signature, of: signedText.span.bytes, hash: algorithm.hash)
+        return !key.isValidSignature(signature, of: signedText.span.bytes, hash: algorithm.hash)
     }
 
     private static func checkTimes(_ claims: JSONValue, _ now: Int64) throws(WebIdentityFailure) {
@@ -99,12 +100,12 @@ package struct WebIdentityToken: Sendable {
             return seconds
         }
         let (issuedAt, expiresAt, validFrom) = (try seconds("iat"), try seconds("exp"), try seconds("nbf"))
-        if let expiresAt, expiresAt <= now - graceSeconds { throw .expired(now: now, expiresAt: expiresAt) }
-        if let validFrom, validFrom > now + graceSeconds { throw .notYetValid(now: now, validFrom: validFrom) }
-        if let issuedAt, issuedAt > now + graceSeconds { throw .issuedInFuture(issuedAt) }
+        if let expiresAt, expiresAt <= now - clockSkewSeconds { throw .expired(now: now, expiresAt: expiresAt) }
+        if let validFrom, validFrom > now + clockSkewSeconds { throw .notYetValid(now: now, validFrom: validFrom) }
+        if let issuedAt, issuedAt > now + clockSkewSeconds { throw .issuedInFuture(issuedAt) }
     }
 
-    /// `azp`, if that is there, and else the only `aud`.
+    /// Returns `azp` if present, otherwise the single `aud`.
     private static func audience(_ claims: JSONValue) throws(WebIdentityFailure) -> String {
         guard let audiences = claims["aud"]?.texts else { throw .invalid }
         if let party = claims["azp"] {
@@ -116,7 +117,7 @@ package struct WebIdentityToken: Sendable {
         return audience
     }
 
-    /// The signatures that AWS takes, by their names in RFC 7518, section 3.1.
+    /// The signature algorithms that AWS accepts, named as in RFC 7518, section 3.1.
     private enum Algorithm: String {
         case rs256 = "RS256"
         case rs384 = "RS384"

@@ -1,33 +1,34 @@
 internal import Policies
 
-/// What a change of an account does to access.
+/// How a change to an account affects access.
 package enum ChangeEffect: Comparable, Sendable {
-    /// It creates or enables something, or adds policies that only allow.
+    /// The change creates or enables something, or adds policies that only allow.
     case grants
-    /// It removes or changes something, or brings a Deny.
+    /// The change removes or modifies something, or adds a Deny.
     case mayRevoke
-    /// It deactivates or deletes an active access key, or disables the account.
+    /// The change deactivates or deletes an active access key, or disables the account.
     case endsCredential
 }
 
 extension AccountIdentities {
-    /// Of the changes that ``takeChanges()`` would return: the least effect of any row, so that no grant hides behind a revocation.
+    /// Classifies the changes that ``takeChanges()`` would return. Uses the lowest effect of any row, so that a
+    /// revocation cannot mask a grant.
     ///
-    /// - Parameter old: The account before.
+    /// - Parameter old: The account before the changes.
     package func effect(since old: AccountIdentities) -> ChangeEffect {
-        touched.filter { $0.kind != .lastUse }.map { effect(on: $0.kind.record, at: $0.place, since: old) }.min() ?? .grants
+        dirtyKeys.filter { $0.kind != .lastUse }.map { effect(on: $0.kind.recordType, at: $0.sortKey, since: old) }.min() ?? .grants
     }
 
-    private func effect<Record: IdentityRecord>(on type: Record.Type, at place: Place, since old: AccountIdentities) -> ChangeEffect {
+    private func effect<Record: IdentityRecord>(on type: Record.Type, at sortKey: SortKey, since old: AccountIdentities) -> ChangeEffect {
         if Record.kind == .account { return isDisabled && !old.isDisabled ? .endsCredential : .grants }
-        guard let after = self[keyPath: Record.table][place] else { return .mayRevoke }
-        guard let before = old[keyPath: Record.table][place] else {
-            // A new policy with a Deny is what is attached next.
-            return (after as? PolicyRecord).map { denies(policy: $0.id) } == true ? .mayRevoke : .grants
+        guard let after = self[keyPath: Record.table][sortKey] else { return .mayRevoke }
+        guard let before = old[keyPath: Record.table][sortKey] else {
+            // A new policy with a Deny counts as a revocation, since it is typically attached next.
+            return (after as? PolicyRecord).map { containsDeny(policy: $0.id) } == true ? .mayRevoke : .grants
         }
         if let before = before as? UserRecord, let after = after as? UserRecord, before.accessKeys != after.accessKeys {
-            let (had, has) = (before.accessKeys.count { $0.isActive }, after.accessKeys.count { $0.isActive })
-            return has > had ? .grants : has < had ? .endsCredential : .mayRevoke
+            let (activeBefore, activeAfter) = (before.accessKeys.count { $0.isActive }, after.accessKeys.count { $0.isActive })
+            return activeAfter > activeBefore ? .grants : activeAfter < activeBefore ? .endsCredential : .mayRevoke
         }
         if let before = before as? any PolicyHolding, let after = after as? any PolicyHolding, onlyAddsAllows(from: before, to: after) {
             return .grants
@@ -39,8 +40,8 @@ extension AccountIdentities {
         let inline = after.inlinePolicies.filter { new in !before.inlinePolicies.contains { $0.name == new.name } }
         let attached = after.attachedPolicies.filter { !before.attachedPolicies.contains($0) }
         guard !inline.isEmpty || !attached.isEmpty else { return false }
-        return !inline.contains { (try? $0.document.policy(for: .identity))?.hasDeny ?? true } && !attached.contains { denies(policy: $0) }
+        return !inline.contains { (try? $0.document.policy(for: .identity))?.hasDeny ?? true } && !attached.contains { containsDeny(policy: $0) }
     }
 
-    private func denies(policy id: String) -> Bool { (try? meaning(ofPolicy: id))?.hasDeny ?? true }
+    private func containsDeny(policy id: String) -> Bool { (try? parsedPolicy(withID: id))?.hasDeny ?? true }
 }

@@ -1,10 +1,10 @@
-/// Where a policy of a user or role hangs, for people who look for it.
+/// Identifies a policy and the user, group or role that it belongs to, so that people can find it.
 package struct PolicySource: Hashable, Sendable {
     /// `user`, `group` or `role`.
     package let holderKind: String
     package let holder: String
     package let name: String
-    /// Of a managed policy; nil for an inline one.
+    /// The ARN of a managed policy; nil for an inline policy.
     package let arn: String?
 }
 
@@ -12,9 +12,9 @@ extension AccountIdentities {
     /// The ARNs of all users and roles.
     package var principalARNs: [String] { Array(users.all.map { self.arn(of: $0) }) + Array(roles.all.map { self.arn(of: $0) }) }
 
-    /// The policies of a user or role, in the order in which ``policies(ofUser:)`` and ``policies(ofRole:)`` have them.
+    /// Lists the policies of a user or role, in the same order as ``policies(ofUser:)`` and ``policies(ofRole:)``.
     ///
-    /// - Parameter id: The unique id.
+    /// - Parameter id: The principal's unique ID.
     package func policySources(ofPrincipal id: String) -> [PolicySource] {
         var holders: [any PolicyHolding] = []
         if let user = users[id: id] { holders = [user] + user.groups.compactMap { groups[id: $0] } }
@@ -23,9 +23,9 @@ extension AccountIdentities {
     }
 
     private func sources<Holder: PolicyHolding>(of holder: Holder) -> [PolicySource] {
-        holder.inlinePolicies.map { PolicySource(holderKind: Holder.word, holder: holder.name, name: $0.name, arn: nil) }
+        holder.inlinePolicies.map { PolicySource(holderKind: Holder.kindName, holder: holder.name, name: $0.name, arn: nil) }
             + holder.attachedPolicies.map { id in
-                PolicySource(holderKind: Holder.word, holder: holder.name, name: record(policyID: id)?.name ?? id, arn: arn(ofPolicy: id))
+                PolicySource(holderKind: Holder.kindName, holder: holder.name, name: record(policyID: id)?.name ?? id, arn: arn(ofPolicy: id))
             }
     }
 }

@@ -1,9 +1,9 @@
 package import Policies
 
 extension AccountIdentities {
-    /// What a managed policy means, for a session that is narrowed down to it.
+    /// Parses a managed policy that is used as a session policy.
     ///
-    /// - Returns: Nil when it is gone or damaged: then nothing may be granted.
+    /// - Returns: Nil if the policy is missing or corrupt; all access must then be denied.
     package func policy(ofARN arn: String) -> Policy? {
         guard let record = try? record(ofPolicy: arn), let version = record.versions.first(where: { $0.number == record.defaultVersion }) else {
             return nil

@@ -1,17 +1,17 @@
-/// Whether anybody of the account may call. AWS has no such call of IAM: here the operator decides.
+/// Disabling an account. AWS's IAM has no such call; here it is an operator action.
 extension AccountIdentities {
-    /// Whether the account is closed. Then none of its keys and sessions counts, that of the root included.
-    package var isDisabled: Bool { ownRecord.isDisabled ?? false }
+    /// Whether the account is disabled. If so, all its keys and sessions are rejected, including the root's.
+    package var isDisabled: Bool { settingsRecord.isDisabled ?? false }
 
     package mutating func setDisabled(_ isDisabled: Bool) {
         guard isDisabled != self.isDisabled else { return }
-        changeOwnRecord { $0.isDisabled = isDisabled ? true : nil }
+        updateSettingsRecord { $0.isDisabled = isDisabled ? true : nil }
     }
 
-    var ownRecord: AccountRecord { accounts[AccountRecord.place] ?? AccountRecord() }
+    var settingsRecord: AccountSettingsRecord { accounts[AccountSettingsRecord.sortKey] ?? AccountSettingsRecord() }
 
-    mutating func changeOwnRecord(_ change: (inout AccountRecord) -> Void) {
-        var record = ownRecord
+    mutating func updateSettingsRecord(_ change: (inout AccountSettingsRecord) -> Void) {
+        var record = settingsRecord
         change(&record)
         put(record)
     }

@@ -1,7 +1,7 @@
 extension AccountIdentities {
-    /// How much there is and may be, under AWS's names (iam-api.md section 9). What this server does not have counts 0.
+    /// Returns usage counts and quotas under AWS's names (iam-api.md section 9). Unsupported features count as 0.
     ///
-    /// - Parameter hasRootKeys: Whether the root of the account can call.
+    /// - Parameter hasRootKeys: Whether the account's root has access keys.
     package func summary(hasRootKeys: Bool) -> [(name: String, value: Int)] {
         [
             ("Users", users.count), ("UsersQuota", Quota.users.max), ("Groups", groups.count), ("GroupsQuota", Quota.groups.max),

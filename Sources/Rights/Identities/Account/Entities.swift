@@ -1,4 +1,4 @@
-/// The kinds of thing by which AWS's reports can be narrowed down.
+/// The entity types by which AWS's reports can be filtered.
 package enum EntityKind: String, CaseIterable, Sendable {
     case user = "User"
     case role = "Role"
@@ -8,7 +8,7 @@ package enum EntityKind: String, CaseIterable, Sendable {
 }
 
 /// A user, group or role that uses a managed policy.
-package struct PolicyUser: Hashable, Sendable {
+package struct PolicyEntity: Hashable, Sendable {
     package let kind: EntityKind
     package let identity: Identity
 }
@@ -32,52 +32,52 @@ package struct EntityDetail: Hashable, Sendable {
     package let attachedPolicies: [AttachedPolicy]
 }
 
-/// Reports over kinds of things: groups, policies, roles, users, each in the order of their names.
+/// Reports that span entity types. Results are ordered as groups, policies, roles, users, each sorted by name.
 extension AccountIdentities {
-    /// Who uses a managed policy.
+    /// Lists the users, groups and roles that use a managed policy.
     ///
-    /// - Parameters:
-    ///   - kind: Only such.
-    ///   - usage: Only those who use it in that way.
-    package func users(
+    /// - Parameter kind: If set, lists only entities of this type.
+    /// - Parameter usage: If set, lists only entities that use the policy in this way.
+    package func entities(
         ofPolicy arn: String, _ request: PageRequest, kind: EntityKind? = nil, pathPrefix: String = "/", usage: PolicyUsage? = nil
-    ) throws(IdentityFailure) -> Page<PolicyUser> {
+    ) throws(IdentityFailure) -> Page<PolicyEntity> {
         guard let policy = try record(ofPolicy: arn) else { throw PolicyRecord.missing(arn) }
-        let references = [Reference.attachment(policy.id), .boundary(policy.id)].filter { reference in
+        let references = [RecordReference.attachment(policy.id), .boundary(policy.id)].filter { reference in
             switch reference {
             case .boundary: usage != .permissions
             default: usage != .boundary
             }
         }
-        func users<Record: PolicyHolding>(_ type: Record.Type, _ kind: EntityKind) -> [PolicyUser] {
+        func users<Record: PolicyHolding>(_ type: Record.Type, _ kind: EntityKind) -> [PolicyEntity] {
             self[keyPath: Record.table].all.filter { record in
                 record.path.hasPrefix(pathPrefix) && record.references.contains(where: references.contains)
-            }.map { PolicyUser(kind: kind, identity: identity($0)) }
+            }.map { PolicyEntity(kind: kind, identity: identity($0)) }
         }
         let all = users(GroupRecord.self, .group) + users(RoleRecord.self, .role) + users(UserRecord.self, .user)
-        return Page(request, of: all.filter { kind == nil || $0.kind == kind }) { Place(ignoringCase: "\($0.kind.rawValue) \($0.identity.name)") }
+        return Page(request, of: all.filter { kind == nil || $0.kind == kind }) { SortKey(ignoringCase: "\($0.kind.rawValue) \($0.identity.name)") }
     }
 
-    /// - Parameter kinds: Empty for all. Of AWS's policies come those in use.
+    /// - Parameter kinds: The entity types to include; empty means all. AWS managed policies are listed only if they
+    ///   are in use.
     package func details(_ request: PageRequest, kinds: Set<EntityKind> = []) -> Page<EntityDetail> {
         func isWanted(_ kind: EntityKind) -> Bool { kinds.isEmpty || kinds.contains(kind) }
         var records: [any NamedRecord] = []
-        /// Adds what the page can hold, and one more.
+        /// Adds up to one page of records, plus one to detect a next page.
         func add<Record: NamedRecord>(_ table: Table<Record>) {
-            let word = "\(Record.resourceType) "
-            if let start = request.start?.text, start > word, !start.hasPrefix(word) { return }
-            let start = request.start.flatMap { $0.text.hasPrefix(word) ? Place(String($0.text.dropFirst(word.count))) : nil }
-            records += Array(table.records(behind: start).prefix(request.count + 1)) as [any NamedRecord]
+            let typePrefix = "\(Record.resourceType) "
+            if let start = request.start?.text, start > typePrefix, !start.hasPrefix(typePrefix) { return }
+            let start = request.start.flatMap { $0.text.hasPrefix(typePrefix) ? SortKey(String($0.text.dropFirst(typePrefix.count))) : nil }
+            records += Array(table.records(after: start).prefix(request.count + 1)) as [any NamedRecord]
         }
         if isWanted(.group) { add(groups) }
-        // Not in one table: the account's own can have the names of AWS's.
+        // Local and AWS managed policies cannot share a table, since their names may collide.
         var policies = isWanted(.localPolicy) ? Array(self.policies.all) : []
-        if isWanted(.awsPolicy) { policies += AWSPolicies.all.all.filter { isNeeded(.attachment($0.id)) || isNeeded(.boundary($0.id)) } }
-        records += policies.sorted { $0.listPlace < $1.listPlace } as [any NamedRecord]
+        if isWanted(.awsPolicy) { policies += AWSPolicies.all.all.filter { isReferenced(.attachment($0.id)) || isReferenced(.boundary($0.id)) } }
+        records += policies.sorted { $0.listSortKey < $1.listSortKey } as [any NamedRecord]
         if isWanted(.role) { add(roles) }
         if isWanted(.user) { add(users) }
         return Page(request, of: records) { record in
-            Place("\(type(of: record).resourceType) \((record as? PolicyRecord)?.listPlace.text ?? record.place.text)")
+            SortKey("\(type(of: record).resourceType) \((record as? PolicyRecord)?.listSortKey.text ?? record.sortKey.text)")
         }.map { detail($0) }
     }
 

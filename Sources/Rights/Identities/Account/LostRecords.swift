@@ -1,13 +1,13 @@
-/// What a salvage does about rows of an account that are lost.
+/// Salvage support: handles an account's lost rows.
 extension AccountIdentities {
     /// The name of the inline policy that disables a user or a role.
     package static let lockPolicyName = "DisabledBySalvage"
     private static let lockPolicy = #"{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"*","Resource":"*"}]}"#
 
-    /// The key of the row that says whether the account is closed.
-    package static var ownRowKey: [UInt8] { RowKey(AccountRecord()).bytes }
+    /// The key of the row that records whether the account is disabled.
+    package static var settingsRowKey: [UInt8] { RowKey(AccountSettingsRecord()).bytes }
 
-    /// Names what a row holds, such as "user alice". Nil for a row whose loss matters to nobody.
+    /// Describes a row's content, such as "user alice". Returns nil for rows whose loss needs no report.
     package static func describe(rowKey: [UInt8]) -> String? {
         guard let key = RowKey(rowKey) else { return nil }
         let kind: String? =
@@ -20,12 +20,13 @@ extension AccountIdentities {
             case .openIDProvider, .providerKeys: "OpenID Connect provider"
             case .account, .lastUse: nil
             }
-        return kind.map { "\($0) \(key.place.text)" }
+        return kind.map { "\($0) \(key.sortKey.text)" }
     }
 
-    /// Disables each user and role that refers to a missing policy, group or boundary, which might have denied something. Drops those references.
+    /// Disables each user and role that refers to a missing policy, group or boundary, since that might have contained
+    /// a Deny. Removes the dangling references.
     ///
-    /// - Returns: The ARNs of the disabled.
+    /// - Returns: The ARNs of the disabled identities.
     package mutating func disableIncompleteIdentities() -> [String] {
         var incompleteGroups: Set<String> = []
         for var group in Array(groups.all) where dropMissingPolicies(of: &group) {
@@ -34,9 +35,9 @@ extension AccountIdentities {
         }
         var disabled: [String] = []
         for var user in Array(users.all) {
-            let lacksGroup = user.groups.contains { groups[id: $0] == nil || incompleteGroups.contains($0) }
+            let hasIncompleteGroup = user.groups.contains { groups[id: $0] == nil || incompleteGroups.contains($0) }
             user.groups.removeAll { groups[id: $0] == nil }
-            if let arn = disable(user, if: lacksGroup) { disabled.append(arn) }
+            if let arn = disable(user, if: hasIncompleteGroup) { disabled.append(arn) }
         }
         for role in Array(roles.all) { if let arn = disable(role, if: false) { disabled.append(arn) } }
         for var profile in Array(instanceProfiles.all) where profile.role.map({ roles[id: $0] == nil }) == true {
@@ -46,19 +47,19 @@ extension AccountIdentities {
         return disabled
     }
 
-    /// - Returns: The ARN, if the identity lacks something or `isIncomplete`.
-    private mutating func disable(_ found: some Bounded, if isIncomplete: Bool) -> String? {
+    /// - Returns: The identity's ARN if it was disabled, because it had a dangling reference or `isIncomplete` was set.
+    private mutating func disable(_ found: some BoundaryHolding, if isIncomplete: Bool) -> String? {
         var identity = found
-        let lacksBoundary = identity.boundary.map { record(policyID: $0) == nil } ?? false
-        if lacksBoundary { identity.boundary = nil }
-        guard dropMissingPolicies(of: &identity) || lacksBoundary || isIncomplete else { return nil }
+        let isBoundaryMissing = identity.boundary.map { record(policyID: $0) == nil } ?? false
+        if isBoundaryMissing { identity.boundary = nil }
+        guard dropMissingPolicies(of: &identity) || isBoundaryMissing || isIncomplete else { return nil }
         identity.inlinePolicies.removeAll { $0.name == Self.lockPolicyName }
         identity.inlinePolicies.append(InlinePolicy(name: Self.lockPolicyName, document: PolicyDocument(Self.lockPolicy)))
         put(identity)
         return arn(of: identity)
     }
 
-    /// - Returns: Whether any was missing.
+    /// - Returns: Whether any attached policy was missing.
     private func dropMissingPolicies(of holder: inout some PolicyHolding) -> Bool {
         let count = holder.attachedPolicies.count
         holder.attachedPolicies.removeAll { record(policyID: $0) == nil }

@@ -1,32 +1,33 @@
 package import Policies
 
-/// Somebody whose word about callers is taken: an OpenID Connect provider.
+/// An OpenID Connect provider that is trusted to authenticate callers.
 package struct OpenIDProvider: Hashable, Sendable {
     package let arn: String
-    /// Without `https://`.
+    /// The provider's URL without `https://`.
     package let url: String
-    /// Audiences that tokens may be for.
+    /// The accepted token audiences.
     package let clientIDs: [String]
-    /// SHA-1 of certificates, in hexadecimal digits.
+    /// SHA-1 hashes of certificates, in hexadecimal.
     package let thumbprints: [String]
-    /// The public keys that its tokens are signed with (RFC 7517); nil until an operator has registered them.
+    /// The public keys that verify the provider's tokens (RFC 7517); nil until an operator has registered them.
     package let keySet: String?
     package let createdAt: Int64
-    package let tags: [Tag]
+    package let tags: [IAMTag]
 }
 
-/// OpenID Connect providers (iam-api.md section 8). Nothing is fetched from them when they are made: who does not name a thumbprint has none.
+/// OpenID Connect providers (iam-api.md section 8). Creating a provider fetches nothing from it, so it has only the
+/// thumbprints that the caller supplies.
 extension AccountIdentities {
     package mutating func createOpenIDProvider(
-        _ url: String, clientIDs: [String] = [], thumbprints: [String] = [], tags: [Tag] = [], at now: Int64
+        _ url: String, clientIDs: [String] = [], thumbprints: [String] = [], tags: [IAMTag] = [], at now: Int64
     ) throws(IdentityFailure) -> OpenIDProvider {
-        // AWS sends no sentence with this one.
+        // AWS sends this error without a message.
         guard !url.foldingCase.hasPrefix("http://") else { throw IdentityFailure(.invalidInput, nil) }
         guard let issuer = Issuer(url: url) else { throw IdentityFailure(.validationError, "Invalid Open ID Connect Provider URL") }
         try checkThumbprints(thumbprints)
         let tags = try Self.merged(tags, of: OpenIDProviderRecord.self)
-        guard openIDProviders[Place(issuer.name)] == nil else { throw .taken("Provider with url \(url) already exists.") }
-        try Quota.openIDProviders.admit(openIDProviders.count + 1)
+        guard openIDProviders[SortKey(issuer.name)] == nil else { throw .alreadyExists("Provider with url \(url) already exists.") }
+        try Quota.openIDProviders.check(openIDProviders.count + 1)
         let record = OpenIDProviderRecord(
             url: issuer.name, createdAt: now, clientIDs: try Self.adding(clientIDs, to: []), thumbprints: thumbprints, tags: tags,
             hasTrailingSlash: issuer.hasTrailingSlash ? true : nil)
@@ -36,7 +37,7 @@ extension AccountIdentities {
 
     package func openIDProvider(_ arn: String) throws(IdentityFailure) -> OpenIDProvider { provider(try findProvider(arn)) }
 
-    /// The one whose tokens name that issuer, if the account has it.
+    /// Returns the account's provider for a token's issuer, if there is one.
     package func openIDProvider(ofIssuer url: String) -> OpenIDProvider? {
         Issuer(url: url).flatMap { openIDProviders[id: $0.name] }.map { provider($0) }
     }
@@ -52,25 +53,25 @@ extension AccountIdentities {
         put(record)
     }
 
-    /// - Parameter keySet: What the caller has found to be one; the former keys are worth nothing any more.
+    /// - Parameter keySet: A key set that the caller has validated. It replaces all previous keys.
     package mutating func setKeySet(_ keySet: String, ofOpenIDProvider arn: String) throws(IdentityFailure) {
         let provider = try findProvider(arn)
         put(ProviderKeysRecord(url: provider.url, createdAt: provider.createdAt, keySet: keySet))
     }
 
-    /// Succeeds for a provider without one, too.
+    /// Succeeds even if the provider has no key set.
     package mutating func removeKeySet(ofOpenIDProvider arn: String) throws(IdentityFailure) {
-        if let keys = providerKeys[try findProvider(arn).place] { remove(keys) }
+        if let keys = providerKeys[try findProvider(arn).sortKey] { remove(keys) }
     }
 
-    /// Succeeds for one that is there, too.
+    /// Succeeds even if the client ID is already registered.
     package mutating func addClientID(_ clientID: String, toOpenIDProvider arn: String) throws(IdentityFailure) {
         var record = try findProvider(arn)
         record.clientIDs = try Self.adding([clientID], to: record.clientIDs)
         put(record)
     }
 
-    /// Succeeds for one that is not there, too.
+    /// Succeeds even if the client ID is not registered.
     package mutating func removeClientID(_ clientID: String, fromOpenIDProvider arn: String) throws(IdentityFailure) {
         var record = try findProvider(arn)
         record.clientIDs.removeAll { $0 == clientID }
@@ -80,12 +81,12 @@ extension AccountIdentities {
     package mutating func deleteOpenIDProvider(_ arn: String) throws(IdentityFailure) {
         let record = try findProvider(arn) { .missing("OpenId connect Provider \($0) cannot be found.") }
         remove(record)
-        if let keys = providerKeys[record.place] { remove(keys) }
+        if let keys = providerKeys[record.sortKey] { remove(keys) }
     }
 
-    /// Finds a provider by its ARN with or without a trailing slash.
+    /// Finds a provider by its ARN, with or without a trailing slash.
     ///
-    /// - Parameter missing: AWS has two sentences for a provider that does not exist.
+    /// - Parameter missing: Builds the not-found error, for which AWS has two different messages.
     func findProvider(
         _ arn: String, missing: (String) -> IdentityFailure = { .missing("OpenIDConnect Provider not found for arn \($0)") }
     ) throws(IdentityFailure) -> OpenIDProviderRecord {
@@ -98,13 +99,13 @@ extension AccountIdentities {
         return record
     }
 
-    /// The ARN of a provider as the provider itself has it, so that the other spelling does not get around a Deny.
+    /// Returns a provider's ARN as stored, so that adding or dropping a trailing slash cannot bypass a Deny.
     ///
-    /// - Returns: Nil for what is not the ARN of one that is there.
-    func spelled(provider arn: String) -> String? { (try? findProvider(arn)).map { provider($0).arn } }
+    /// - Returns: Nil if no such provider exists.
+    func canonicalARN(provider arn: String) -> String? { (try? findProvider(arn)).map { provider($0).arn } }
 
     private func provider(_ record: OpenIDProviderRecord) -> OpenIDProvider {
-        let keys = providerKeys[record.place]
+        let keys = providerKeys[record.sortKey]
         let url = record.hasTrailingSlash == true ? record.url + "/" : record.url
         return OpenIDProvider(
             arn: providerARN(url), url: url, clientIDs: record.clientIDs, thumbprints: record.thumbprints,
@@ -116,12 +117,12 @@ extension AccountIdentities {
     private static func adding(_ new: [String], to old: [String]) throws(IdentityFailure) -> [String] {
         var clientIDs = old
         for clientID in new where !clientIDs.contains(clientID) { clientIDs.append(clientID) }
-        try Quota.clientIDsPerProvider.admit(clientIDs.count)
+        try Quota.clientIDsPerProvider.check(clientIDs.count)
         return clientIDs
     }
 
     private func checkThumbprints(_ thumbprints: [String]) throws(IdentityFailure) {
-        // Five are allowed, whatever the sentence says.
+        // Five thumbprints are allowed, despite the wording of AWS's message.
         guard thumbprints.count <= Quota.thumbprintsMax else {
             throw IdentityFailure(.invalidInput, "Thumbprint list must contain fewer than 5 entries.")
         }

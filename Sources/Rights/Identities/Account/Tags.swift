@@ -1,5 +1,5 @@
-/// A tag as IAM has them (iam-api.md section 9).
-package struct Tag: Codable, Hashable, Sendable {
+/// An IAM tag (iam-api.md section 9).
+package struct IAMTag: Codable, Hashable, Sendable {
     package let key: String
     package let value: String
 
@@ -9,8 +9,8 @@ package struct Tag: Codable, Hashable, Sendable {
     }
 }
 
-/// What can have tags, by its name or ARN.
-package enum TaggedThing: Sendable {
+/// A taggable IAM resource, identified by name or ARN.
+package enum TaggableResource: Sendable {
     case user(String)
     case role(String)
     case instanceProfile(String)
@@ -19,39 +19,39 @@ package enum TaggedThing: Sendable {
 }
 
 extension AccountIdentities {
-    package func tags(of thing: TaggedThing, _ request: PageRequest) throws(IdentityFailure) -> Page<Tag> {
-        let tags = try find(thing).tags
-        return Page(request, of: tags.sorted { Place($0.key) < Place($1.key) }) { Place($0.key) }
+    package func tags(of resource: TaggableResource, _ request: PageRequest) throws(IdentityFailure) -> Page<IAMTag> {
+        let tags = try find(resource).tags
+        return Page(request, of: tags.sorted { SortKey($0.key) < SortKey($1.key) }) { SortKey($0.key) }
     }
 
-    /// Adds tags; one whose key is there already takes its place.
-    package mutating func tag(_ thing: TaggedThing, _ tags: [Tag]) throws(IdentityFailure) {
-        var record = try find(thing)
+    /// Adds tags, replacing existing tags that have the same key.
+    package mutating func tag(_ resource: TaggableResource, _ tags: [IAMTag]) throws(IdentityFailure) {
+        var record = try find(resource)
         record.tags = try Self.merged(tags, into: record.tags, of: type(of: record))
         put(record)
     }
 
-    /// Keys that are not there do not matter.
-    package mutating func untag(_ thing: TaggedThing, _ keys: [String]) throws(IdentityFailure) {
-        var record = try find(thing)
+    /// Removes tags. Unknown keys are ignored.
+    package mutating func untag(_ resource: TaggableResource, _ keys: [String]) throws(IdentityFailure) {
+        var record = try find(resource)
         let kind = type(of: record)
-        let keys = Set(keys.map { Self.folded($0, kind) })
-        record.tags.removeAll { keys.contains(Self.folded($0.key, kind)) }
+        let keys = Set(keys.map { Self.normalizedKey($0, kind) })
+        record.tags.removeAll { keys.contains(Self.normalizedKey($0.key, kind)) }
         put(record)
     }
 
-    /// - Parameter type: Of the record that gets the tags.
-    static func merged(_ new: [Tag], into old: [Tag] = [], of type: any Taggable.Type) throws(IdentityFailure) -> [Tag] {
+    /// - Parameter type: The type of the record being tagged.
+    static func merged(_ new: [IAMTag], into old: [IAMTag] = [], of type: any Taggable.Type) throws(IdentityFailure) -> [IAMTag] {
         guard !new.contains(where: { $0.key.foldingCase.hasPrefix("aws:") }) else {
             throw IdentityFailure(.invalidInput, "Tag keys beginning with aws: are reserved for system use.")
         }
-        guard Set(new.map { folded($0.key, type) }).count == new.count else {
+        guard Set(new.map { normalizedKey($0.key, type) }).count == new.count else {
             let note = type.tagKeysIgnoreCase ? " Please note that Tag keys are case insensitive." : ""
             throw IdentityFailure(.invalidInput, "Duplicate tag keys found.\(note)")
         }
         var tags = old
         for tag in new {
-            if let position = tags.firstIndex(where: { folded($0.key, type) == folded(tag.key, type) }) {
+            if let position = tags.firstIndex(where: { normalizedKey($0.key, type) == normalizedKey(tag.key, type) }) {
                 tags[position] = tag
             } else {
                 tags.append(tag)
@@ -61,10 +61,10 @@ extension AccountIdentities {
         return tags
     }
 
-    private static func folded(_ key: String, _ type: any Taggable.Type) -> String { type.tagKeysIgnoreCase ? key.lowercased() : key }
+    private static func normalizedKey(_ key: String, _ type: any Taggable.Type) -> String { type.tagKeysIgnoreCase ? key.lowercased() : key }
 
-    private func find(_ thing: TaggedThing) throws(IdentityFailure) -> any Taggable {
-        switch thing {
+    private func find(_ resource: TaggableResource) throws(IdentityFailure) -> any Taggable {
+        switch resource {
         case .user(let name): try find(UserRecord.self, name)
         case .role(let name): try find(RoleRecord.self, name)
         case .instanceProfile(let name): try find(InstanceProfileRecord.self, name)

@@ -1,14 +1,14 @@
-/// Ids of access keys, which tell the account as AWS's do: behind four letters stand 80 bits in base32. The first is 1, the next 40 are the
-/// account's number, the rest is random.
+/// Access key IDs, which encode the account as AWS's do: four letters, then 80 bits in base32. The first bit is 1, the
+/// next 40 are the account number, and the rest are random.
 package enum AccessKeyID {
     package enum Prefix: String, Sendable {
-        /// Of a user.
+        /// A user's key.
         case longTerm = "AKIA"
-        /// Of a session.
+        /// A session's key.
         case temporary = "ASIA"
     }
 
-    /// How many random bytes a new id takes.
+    /// The number of random bytes needed for a new ID.
     package static let randomByteCount = 5
 
     private static let byteCount = 10
@@ -18,9 +18,8 @@ package enum AccessKeyID {
     private static let sharedBits: UInt64 = 7
     private static let accountDigits = 12
 
-    /// - Parameters:
-    ///   - account: 12 digits.
-    ///   - random: As many as ``randomByteCount``.
+    /// - Parameter account: The 12-digit account ID.
+    /// - Parameter random: Exactly ``randomByteCount`` random bytes.
     package static func make(prefix: Prefix, account: String, random: [UInt8]) -> String {
         guard let number = UInt64(account), number < 1 << accountBits, random.count == randomByteCount else {
             preconditionFailure("an id is made of an account's number and \(randomByteCount) random bytes")
@@ -30,9 +29,10 @@ package enum AccessKeyID {
         return prefix.rawValue + Base32.encode(bytes)
     }
 
-    /// The account that an id tells, 12 digits. Anybody can write such an id, so this says nothing about whether the key exists.
+    /// Extracts the 12-digit account ID from a key ID. Anyone can construct such an ID, so this does not show that the
+    /// key exists.
     ///
-    /// - Returns: Nil for ids of another form, such as AWS's of old.
+    /// - Returns: Nil for IDs in another format, such as AWS's legacy one.
     package static func account(of id: String) -> String? {
         guard let bytes = Base32.decode(id.utf8.dropFirst(prefixCount)), bytes.count == byteCount else { return nil }
         let head = bytes[..<6].reduce(UInt64(0)) { $0 << 8 | UInt64($1) } >> sharedBits

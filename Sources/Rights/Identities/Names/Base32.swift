@@ -16,7 +16,7 @@ enum Base32 {
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// - Returns: The bytes that the digits fill; nil if there is anything else among them.
+    /// - Returns: The complete bytes that the digits encode, or nil if the text contains any other character.
     static func decode(_ text: some Sequence<UInt8>) -> [UInt8]? {
         var (bytes, bits, bitCount): ([UInt8], UInt32, Int) = ([], 0, 0)
         for character in text {

@@ -1,8 +1,8 @@
-/// What users, groups, roles, managed policies and instance profiles have in common.
+/// The attributes shared by users, groups, roles, managed policies and instance profiles.
 package struct Identity: Hashable, Sendable {
     package let path: String
     package let name: String
-    /// Stays with it for life.
+    /// The unique ID, which never changes.
     package let id: String
     package let arn: String
     /// In seconds since 1970.
@@ -19,20 +19,21 @@ extension AccountIdentities {
         return "arn:\(partition):iam::\(owner):\(Record.resourceType)\(record.path)\(record.name)"
     }
 
-    /// Puts the path into an ARN that names a user, group, role or instance profile of the account without one. Other ARNs stay as they are.
+    /// Adds the path to a path-less ARN of one of this account's users, groups, roles or instance profiles. Returns
+    /// other ARNs unchanged.
     ///
-    /// For policies, which may speak of paths: a request has only the name.
+    /// Policies may match on paths, but requests carry only the name.
     package func withPath(_ arn: String) -> String {
         let start = "arn:\(partition):iam::\(account):"
         guard arn.hasPrefix(start) else { return arn }
         let parts = arn.dropFirst(start.count).split(separator: "/", omittingEmptySubsequences: false)
         guard parts.count == 2 else { return arn }
-        let place = Place(ignoringCase: String(parts[1]))
+        let sortKey = SortKey(ignoringCase: String(parts[1]))
         return switch parts[0] {
-        case UserRecord.resourceType[...]: users[place].map { self.arn(of: $0) } ?? arn
-        case GroupRecord.resourceType[...]: groups[place].map { self.arn(of: $0) } ?? arn
-        case RoleRecord.resourceType[...]: roles[place].map { self.arn(of: $0) } ?? arn
-        case InstanceProfileRecord.resourceType[...]: instanceProfiles[place].map { self.arn(of: $0) } ?? arn
+        case UserRecord.resourceType[...]: users[sortKey].map { self.arn(of: $0) } ?? arn
+        case GroupRecord.resourceType[...]: groups[sortKey].map { self.arn(of: $0) } ?? arn
+        case RoleRecord.resourceType[...]: roles[sortKey].map { self.arn(of: $0) } ?? arn
+        case InstanceProfileRecord.resourceType[...]: instanceProfiles[sortKey].map { self.arn(of: $0) } ?? arn
         default: arn
         }
     }
@@ -40,30 +41,30 @@ extension AccountIdentities {
     // MARK: Names
 
     func find<Record: NamedRecord>(_ type: Record.Type, _ name: String) throws(IdentityFailure) -> Record {
-        guard let record = self[keyPath: Record.table][Place(ignoringCase: name)] else { throw Record.missing(name) }
+        guard let record = self[keyPath: Record.table][SortKey(ignoringCase: name)] else { throw Record.missing(name) }
         return record
     }
 
-    /// - Throws: If there is one of that name, or no room for another.
-    func admit<Record: NamedRecord>(_ type: Record.Type, _ name: String) throws(IdentityFailure) {
+    /// - Throws: If the name is already in use, or the quota has been reached.
+    func checkCanCreate<Record: NamedRecord>(_ type: Record.Type, _ name: String) throws(IdentityFailure) {
         let table = self[keyPath: Record.table]
-        guard table[Place(ignoringCase: name)] == nil else { throw Record.taken(name) }
-        try Record.quota.admit(table.count + 1)
+        guard table[SortKey(ignoringCase: name)] == nil else { throw Record.alreadyExists(name) }
+        try Record.quota.check(table.count + 1)
     }
 
-    /// Gives it another name, path or both; id, keys, memberships and policies stay.
+    /// Changes a record's name, path or both. Its ID, keys, memberships and policies are kept.
     mutating func rename<Record: NamedRecord>(_ type: Record.Type, _ name: String, to newName: String?, path: String?) throws(IdentityFailure) {
         var record = try find(type, name)
         if let newName {
-            if let other = self[keyPath: Record.table][Place(ignoringCase: newName)], other.id != record.id { throw Record.taken(newName) }
+            if let other = self[keyPath: Record.table][SortKey(ignoringCase: newName)], other.id != record.id { throw Record.alreadyExists(newName) }
             record.name = newName
         }
         if let path { record.path = path }
         put(record)
     }
 
-    /// - Parameter pathPrefix: With which the path begins, not only in whole parts.
+    /// - Parameter pathPrefix: A plain string prefix of the path; it need not end at a slash.
     func page<Record: NamedRecord>(_ type: Record.Type, _ request: PageRequest, pathPrefix: String) -> Page<Record> {
-        Page(request, of: self[keyPath: Record.table].records(behind: request.start).filter { $0.path.hasPrefix(pathPrefix) }) { $0.place }
+        Page(request, of: self[keyPath: Record.table].records(after: request.start).filter { $0.path.hasPrefix(pathPrefix) }) { $0.sortKey }
     }
 }

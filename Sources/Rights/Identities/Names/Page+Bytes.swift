@@ -1,11 +1,11 @@
-/// An element of a list that holds policy documents, so that a thousand of them could fill the memory.
+/// A list element that contains policy documents, so that a page of a thousand could exhaust memory.
 protocol DocumentHolding: Sendable {
-    /// About how long its documents and tags are.
+    /// The approximate size of the element's documents and tags.
     var documentByteCount: Int { get }
 }
 
 extension Page {
-    /// Ends the page with the element that brings it to 1 MiB of documents.
+    /// Maps the page, ending it after the element that brings its documents to 1 MiB.
     func map<Other: DocumentHolding>(_ transform: (Element) -> Other) -> Page<Other> {
         var byteCount = 0
         return prefix { element -> Other? in
@@ -38,6 +38,6 @@ extension EntityDetail: DocumentHolding {
     }
 }
 
-extension [Tag] {
+extension [IAMTag] {
     fileprivate var byteCount: Int { reduce(0) { $0 + $1.key.utf8.count + $1.value.utf8.count } }
 }

@@ -1,81 +1,81 @@
-/// Which part of a list somebody wants.
+/// Selects one page of a list.
 package struct PageRequest: Sendable {
-    /// Elements of a page, if the caller names no number (iam-api.md 3.5).
+    /// The page size if the caller specifies none (iam-api.md 3.5).
     package static let countDefault = 100
 
-    /// The last place of the page before.
-    let start: Place?
+    /// The last sort key of the previous page.
+    let start: SortKey?
     let count: Int
 
-    /// - Parameter marker: What the page before ended with.
-    /// - Throws: A ValidationError for a marker that no page ended with.
+    /// - Parameter marker: The marker returned with the previous page.
+    /// - Throws: A ValidationError if the marker is invalid.
     package init(marker: String? = nil, count: Int? = nil) throws(IdentityFailure) {
         self.count = count ?? Self.countDefault
         start = try marker.map { marker throws(IdentityFailure) in
-            guard let place = Marker.place(in: marker) else { throw .invalidMarker }
-            return place
+            guard let sortKey = Marker.sortKey(in: marker) else { throw .invalidMarker }
+            return sortKey
         }
     }
 }
 
-/// A part of a list.
+/// One page of a list.
 package struct Page<Element: Sendable>: Sendable {
     package let elements: [Element]
-    /// What brings the next page; nil on the last one.
+    /// The marker for the next page; nil on the last page.
     package let marker: String?
-    /// Of the elements.
-    private let places: [Place]
+    /// The elements' sort keys.
+    private let sortKeys: [SortKey]
 
-    /// - Parameters:
-    ///   - list: In the order of the places.
-    ///   - place: Where an element stands.
-    init(_ request: PageRequest, of list: some Sequence<Element>, at place: (Element) -> Place) {
+    /// - Parameter list: The elements, ordered by sort key.
+    /// - Parameter sortKey: Returns an element's sort key.
+    init(_ request: PageRequest, of list: some Sequence<Element>, at sortKey: (Element) -> SortKey) {
         var elements: [Element] = []
         var isLast = true
         for element in list {
-            if let start = request.start, place(element) <= start { continue }
+            if let start = request.start, sortKey(element) <= start { continue }
             guard elements.count < request.count else {
                 isLast = false
                 break
             }
             elements.append(element)
         }
-        let places = elements.map(place)
-        self.init(elements: elements, places: places, marker: isLast ? nil : places.last.map { Marker.make(at: $0) })
+        let keys = elements.map(sortKey)
+        self.init(elements: elements, sortKeys: keys, marker: isLast ? nil : keys.last.map { Marker.make(at: $0) })
     }
 
-    private init(elements: [Element], places: [Place], marker: String?) {
+    private init(elements: [Element], sortKeys: [SortKey], marker: String?) {
         self.elements = elements
-        self.places = places
+        self.sortKeys = sortKeys
         self.marker = marker
     }
 
     package func map<Other>(_ transform: (Element) -> Other) -> Page<Other> {
-        Page<Other>(elements: elements.map(transform), places: places, marker: marker)
+        Page<Other>(elements: elements.map(transform), sortKeys: sortKeys, marker: marker)
     }
 
-    /// Ends the page early, in front of the first element for which `transform` gives nil. IAM's clients follow the marker of a short page.
+    /// Maps the page, ending it before the first element for which `transform` returns nil. IAM clients follow the
+    /// marker even after a short page.
     func prefix<Other>(mapping transform: (Element) -> Other?) -> Page<Other> {
         var mapped: [Other] = []
         for element in elements {
             guard let other = transform(element) else { break }
             mapped.append(other)
         }
-        let kept = Array(places.prefix(mapped.count))
-        return Page<Other>(elements: mapped, places: kept, marker: kept.count == places.count ? marker : kept.last.map { Marker.make(at: $0) })
+        let kept = Array(sortKeys.prefix(mapped.count))
+        return Page<Other>(elements: mapped, sortKeys: kept, marker: kept.count == sortKeys.count ? marker : kept.last.map { Marker.make(at: $0) })
     }
 }
 
-/// The text that leads from page to page: a place and a checksum, by which made-up ones are known.
+/// Encodes pagination markers: a sort key plus a checksum that detects invalid markers.
 private enum Marker {
     private static let checksumByteCount = 4
 
-    static func make(at place: Place) -> String { Base32.encode(Array(place.text.utf8) + checksum(of: place.text)) }
+    static func make(at sortKey: SortKey) -> String { Base32.encode(Array(sortKey.text.utf8) + checksum(of: sortKey.text)) }
 
-    static func place(in marker: String) -> Place? {
+    static func sortKey(in marker: String) -> SortKey? {
         guard let bytes = Base32.decode(marker.utf8), bytes.count >= checksumByteCount else { return nil }
         let text = String(decoding: bytes.dropLast(checksumByteCount), as: UTF8.self)
-        return bytes.suffix(checksumByteCount).elementsEqual(checksum(of: text)) ? Place(text) : nil
+        return bytes.suffix(checksumByteCount).elementsEqual(checksum(of: text)) ? SortKey(text) : nil
     }
 
     private static func checksum(of text: String) -> [UInt8] {

@@ -1,4 +1,5 @@
-/// Ids that stay with a thing for its life, whatever its name. They are never given again, so a new thing of an old name is another one.
+/// Unique IDs, which stay with an entity through renames. They are never reused, so a new entity with an old name is
+/// distinct from the old one.
 package enum UniqueID {
     package enum Prefix: String, CaseIterable, Sendable {
         case user = "AIDA"
@@ -8,12 +9,12 @@ package enum UniqueID {
         case instanceProfile = "AIPA"
     }
 
-    /// How many random bytes a new id takes.
+    /// The number of random bytes needed for a new ID.
     package static let randomByteCount = 11
-    /// Digits behind the prefix.
+    /// The number of digits after the prefix.
     private static let digitCount = 17
 
-    /// - Parameter random: As many as ``randomByteCount``.
+    /// - Parameter random: Exactly ``randomByteCount`` random bytes.
     package static func make(_ prefix: Prefix, random: [UInt8]) -> String {
         precondition(random.count == randomByteCount, "an id is made of \(randomByteCount) random bytes")
         return prefix.rawValue + Base32.encode(random).prefix(digitCount)

@@ -1,8 +1,9 @@
-/// The policies that release 0.9.0 brought. Their ids are Conclave's own; rows name them, so an id never changes.
+/// The built-in managed policies that require release 0.9.0 or later. Their IDs are Conclave's own, and must never
+/// change because stored rows refer to them.
 extension AWSPolicies {
-    static let recent = withEffect + withoutEffect + [auditor]
+    static let recent = effectivePolicies + compatibilityPolicies + [auditor]
 
-    /// Conclave's own. It names each action, so that no later operation falls under it.
+    /// A Conclave-specific policy. It lists each action explicitly, so that it never covers operations added later.
     private static let auditor = policy(
         "ConclaveAuditor", id: "ANPACONCLAVEAUDITOR22", at: 1_798_243_200, version: 1,
         "Searches the audit trail, and looks at the cluster and at who may do what. Reads no secret values, and changes nothing.",
@@ -15,8 +16,9 @@ extension AWSPolicies {
         "ssm:DescribeParameters","ssm:ListTagsForResource"],"Resource":"*"}]}
         """#)
 
-    /// With AWS's actions for the services that Conclave has, and without all others: AWS's ReadOnlyAccess has 85,000 characters.
-    private static let withEffect: [PolicyRecord] = [
+    /// Policies trimmed to the actions of the services that Conclave implements; AWS's full ReadOnlyAccess has 85,000
+    /// characters.
+    private static let effectivePolicies: [PolicyRecord] = [
         policy(
             "ReadOnlyAccess", id: "ANPAEBQRJMRUNJOVKCUK2", at: 1_423_247_988, version: 182, "Reads settings and metadata, but no secret values.",
             #"""
@@ -123,8 +125,9 @@ extension AWSPolicies {
             """#),
     ]
 
-    /// They grant nothing here, but the roles of functions and of programs that read secrets often have them.
-    private static let withoutEffect: [PolicyRecord] = [
+    /// These policies grant nothing here, but are often attached to the roles of functions and of programs that read
+    /// secrets.
+    private static let compatibilityPolicies: [PolicyRecord] = [
         policy(
             "AWSLambdaVPCAccessExecutionRole", path: "/service-role/", id: "ANPAZGCLWDEMBV7KAGXIO", at: 1_455_232_526, version: 3,
             "Lets a function in a VPC manage network interfaces and write logs.",
@@ -176,14 +179,14 @@ extension AWSPolicies {
     ]
 }
 
-/// A node of release 0.8.0 cannot tell what one of these policies means, so it refuses every call of a user or role that has one.
+/// A release 0.8.0 node does not know these policies, so it denies every call from a user or role that has one.
 extension AccountIdentities {
-    /// The name of a recent policy of AWS's that more users, groups or roles have than before.
+    /// Returns the name of a policy in `AWSPolicies.recent` that more users, groups or roles use than in `old`.
     package func recentAWSPolicy(addedSince old: AccountIdentities) -> String? {
         AWSPolicies.recent.first { useCount(of: $0) > old.useCount(of: $0) }?.name
     }
 
-    /// The name of the recent policy of AWS's that has this ARN.
+    /// Returns the name of the policy in `AWSPolicies.recent` with this ARN, if any.
     package func recentAWSPolicy(ofARN arn: String) -> String? {
         guard let id = (try? record(ofPolicy: arn))?.id else { return nil }
         return AWSPolicies.recent.first { $0.id == id }?.name

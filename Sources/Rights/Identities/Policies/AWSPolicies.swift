@@ -1,8 +1,9 @@
-/// The few of AWS's own managed policies that are known here, for everybody attaches them by ARN. They can be read and attached, not changed.
+/// The built-in subset of AWS managed policies, which are commonly attached by ARN. They can be read and attached, but
+/// not changed.
 ///
-/// One that is not known is refused: it would be accepted and grant nothing.
+/// Other AWS policy ARNs are rejected, since accepting one would silently grant nothing.
 enum AWSPolicies {
-    /// Stands for the account in their ARNs.
+    /// The account field in these policies' ARNs.
     static let account = "aws"
 
     static let all: Table<PolicyRecord> = {
@@ -66,7 +67,7 @@ enum AWSPolicies {
         "Resource":"*"}]}
         """#)
 
-    /// It grants nothing here, but nearly every function's role has it.
+    /// This policy grants nothing here, but nearly every function's role has it.
     private static let lambdaBasicExecution = policy(
         "AWSLambdaBasicExecutionRole", path: "/service-role/", id: "ANPAJNCQGXC42545SKXIK", at: 1_428_591_823, version: 1,
         "Provides write permissions to CloudWatch Logs.",

@@ -1,18 +1,18 @@
-/// A managed policy, as lists of attachments name it.
+/// A managed policy as it appears in a list of attachments.
 package struct AttachedPolicy: Hashable, Sendable {
     package let name: String
     package let arn: String
 }
 
-/// Managed policies on users, groups and roles (iam-api.md 6.2).
+/// Attaching managed policies to users, groups and roles (iam-api.md 6.2).
 extension AccountIdentities {
-    /// Succeeds for one that is attached, too.
+    /// Succeeds even if the policy is already attached.
     package mutating func attachPolicy(_ arn: String, to holder: PolicyHolder) throws(IdentityFailure) {
         guard isPolicyARN(arn) else { throw IdentityFailure(.validationError, "ARN \(arn) is not valid.") }
         var record = try find(holder)
         guard let policy = try self.record(ofPolicy: arn) else { throw .notAttachable(arn) }
         guard !record.attachedPolicies.contains(policy.id) else { return }
-        try type(of: record).attachmentQuota.admit(record.attachedPolicies.count + 1)
+        try type(of: record).attachmentQuota.check(record.attachedPolicies.count + 1)
         record.attachedPolicies.append(policy.id)
         put(record)
     }
@@ -29,44 +29,44 @@ extension AccountIdentities {
         of holder: PolicyHolder, _ request: PageRequest, pathPrefix: String = "/"
     ) throws(IdentityFailure) -> Page<AttachedPolicy> {
         let records = attachedRecords(of: try find(holder)).filter { $0.path.hasPrefix(pathPrefix) }
-        return Page(request, of: records) { $0.listPlace }.map { attached($0) }
+        return Page(request, of: records) { $0.listSortKey }.map { attached($0) }
     }
 
     func attachedRecords(of record: any PolicyHolding) -> [PolicyRecord] {
-        record.attachedPolicies.compactMap { self.record(policyID: $0) }.sorted { $0.listPlace < $1.listPlace }
+        record.attachedPolicies.compactMap { self.record(policyID: $0) }.sorted { $0.listSortKey < $1.listSortKey }
     }
 
     func attached(_ record: PolicyRecord) -> AttachedPolicy { AttachedPolicy(name: record.name, arn: arn(of: record)) }
 
-    /// Whether an ARN can be a policy's.
+    /// Whether an ARN has the form of a policy ARN.
     func isPolicyARN(_ arn: String) -> Bool {
         let fields = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
         return fields.count == 6 && fields[0] == "arn" && fields[2] == "iam" && fields[5].hasPrefix("policy/")
     }
 }
 
-/// A permissions boundary: one managed policy, which bounds what the others can grant (iam-api.md 6.3).
+/// Permissions boundaries: one managed policy that caps what an identity's other policies can grant (iam-api.md 6.3).
 extension AccountIdentities {
-    /// - Parameter arn: Nil takes the boundary away.
+    /// - Parameter arn: The boundary policy, or nil to remove the boundary.
     package mutating func setBoundary(_ arn: String?, ofUser name: String) throws(IdentityFailure) {
-        // Here AWS has another sentence for a user who does not exist.
-        guard let record = users[Place(ignoringCase: name)] else { throw .missing("User \(name) was not found.") }
+        // AWS uses a different not-found message for this operation.
+        guard let record = users[SortKey(ignoringCase: name)] else { throw .missing("User \(name) was not found.") }
         try setBoundary(arn, of: record)
     }
 
-    /// - Parameter arn: Nil takes the boundary away.
+    /// - Parameter arn: The boundary policy, or nil to remove the boundary.
     package mutating func setBoundary(_ arn: String?, ofRole name: String) throws(IdentityFailure) {
         try setBoundary(arn, of: try find(RoleRecord.self, name))
     }
 
-    private mutating func setBoundary(_ arn: String?, of record: some Bounded) throws(IdentityFailure) {
+    private mutating func setBoundary(_ arn: String?, of record: some BoundaryHolding) throws(IdentityFailure) {
         var record = record
         if arn == nil, record.boundary == nil { throw .missing("Principal \(record.id) does not have scope") }
         record.boundary = try arn.map(boundaryID)
         put(record)
     }
 
-    /// The unique id of a policy that is to be a boundary.
+    /// Resolves a boundary policy's ARN to its unique ID.
     func boundaryID(_ arn: String) throws(IdentityFailure) -> String {
         guard isPolicyARN(arn) else { throw IdentityFailure(.invalidInput, "ARN \(arn) is not valid.") }
         guard let policy = try record(ofPolicy: arn) else { throw .missing("Scope ARN: \(arn) does not exist or is not attachable.") }

@@ -1,6 +1,6 @@
 /// Policies that belong to one user, group or role (iam-api.md 6.1).
 extension AccountIdentities {
-    /// Puts a document in place, also of one with that name.
+    /// Adds an inline policy, replacing any with the same name.
     package mutating func putInlinePolicy(_ name: String, _ document: String, on holder: PolicyHolder) throws(IdentityFailure) {
         var record = try find(holder)
         let policy = InlinePolicy(name: name, document: try PolicyDocument(identityPolicy: document))
@@ -9,14 +9,14 @@ extension AccountIdentities {
 
         let (kind, documents) = (type(of: record), policies.map(\.document))
         guard documents.reduce(0, { $0 + $1.characterCount }) <= kind.inlinePolicySizeMax else {
-            throw IdentityFailure(.limitExceeded, "Maximum policy size of \(kind.inlinePolicySizeMax) bytes exceeded for \(kind.word) \(record.name)")
+            throw IdentityFailure(.limitExceeded, "Maximum policy size of \(kind.inlinePolicySizeMax) bytes exceeded for \(kind.kindName) \(record.name)")
         }
-        guard documents.fitRecord else { throw .documentsTooLong }
-        record.inlinePolicies = policies.sorted { Place($0.name) < Place($1.name) }
+        guard documents.fitsInRecord else { throw .documentsTooLong }
+        record.inlinePolicies = policies.sorted { SortKey($0.name) < SortKey($1.name) }
         put(record)
     }
 
-    /// - Returns: The holder's name and the policy's as they are stored, and the document.
+    /// - Returns: The holder's and the policy's names as stored, and the document.
     package func inlinePolicy(_ name: String, on holder: PolicyHolder) throws(IdentityFailure) -> (holder: String, name: String, document: String) {
         let record = try find(holder)
         let policy = record.inlinePolicies[try position(of: name, on: record)]
@@ -30,12 +30,12 @@ extension AccountIdentities {
     }
 
     package func inlinePolicyNames(on holder: PolicyHolder, _ request: PageRequest) throws(IdentityFailure) -> Page<String> {
-        Page(request, of: try find(holder).inlinePolicies.map(\.name)) { Place($0) }
+        Page(request, of: try find(holder).inlinePolicies.map(\.name)) { SortKey($0) }
     }
 
     private func position(of name: String, on record: any PolicyHolding) throws(IdentityFailure) -> Int {
         guard let position = record.inlinePolicies.firstIndex(where: { $0.name == name }) else {
-            throw .missing("The \(type(of: record).word) policy with name \(name) cannot be found.")
+            throw .missing("The \(type(of: record).kindName) policy with name \(name) cannot be found.")
         }
         return position
     }

@@ -1,18 +1,18 @@
 package struct ManagedPolicy: Hashable, Sendable {
     package let identity: Identity
-    /// `v1`.
+    /// The default version's ID, such as `v1`.
     package let defaultVersion: String
-    /// Users, groups and roles that it is attached to.
+    /// The number of users, groups and roles that the policy is attached to.
     package let attachmentCount: Int
-    /// Users and roles that it bounds.
+    /// The number of users and roles that use the policy as their permissions boundary.
     package let boundaryCount: Int
-    /// When the newest version was made.
+    /// When the newest version was created.
     package let updatedAt: Int64
     package let description: String?
-    package let tags: [Tag]
+    package let tags: [IAMTag]
 }
 
-/// Whose managed policies a list shall have.
+/// Selects AWS managed policies, the account's own, or both.
 package enum PolicyScope: String, CaseIterable, Sendable {
     case all = "All"
     case aws = "AWS"
@@ -25,14 +25,14 @@ package enum PolicyUsage: String, CaseIterable, Sendable {
     case boundary = "PermissionsBoundary"
 }
 
-/// Policies with a name of their own (iam-api.md 6.2). They are known by their ARNs, whose case does not count.
+/// Managed policies (iam-api.md 6.2). They are identified by ARN, ignoring case.
 extension AccountIdentities {
     package mutating func createPolicy(
-        _ name: String, path: String = "/", document: String, description: String? = nil, tags: [Tag] = [], id: String, at now: Int64
+        _ name: String, path: String = "/", document: String, description: String? = nil, tags: [IAMTag] = [], id: String, at now: Int64
     ) throws(IdentityFailure) -> ManagedPolicy {
         let tags = try Self.merged(tags, of: PolicyRecord.self)
-        let document = try checkedVersion(document)
-        try admit(PolicyRecord.self, name)
+        let document = try validatedVersionDocument(document)
+        try checkCanCreate(PolicyRecord.self, name)
         let record = PolicyRecord(
             name: name, path: path, id: id, createdAt: now, description: description?.isEmpty == true ? nil : description,
             versions: [.init(number: 1, createdAt: now, document: document)], defaultVersion: 1, newestVersion: 1, tags: tags)
@@ -45,14 +45,13 @@ extension AccountIdentities {
         return policy(record)
     }
 
-    /// - Parameters:
-    ///   - onlyAttached: Only those that something uses, in any way.
-    ///   - usage: Only those that something uses in that way.
+    /// - Parameter onlyAttached: Lists only policies that are in use, whether attached or as a boundary.
+    /// - Parameter usage: Lists only policies that are used in this way.
     package func policies(
         _ request: PageRequest, scope: PolicyScope = .all, pathPrefix: String = "/", onlyAttached: Bool = false, usage: PolicyUsage? = nil
     ) -> Page<ManagedPolicy> {
-        func isChosen(_ record: PolicyRecord) -> Bool {
-            let (isAttached, isBoundary) = (isNeeded(.attachment(record.id)), isNeeded(.boundary(record.id)))
+        func matchesFilter(_ record: PolicyRecord) -> Bool {
+            let (isAttached, isBoundary) = (isReferenced(.attachment(record.id)), isReferenced(.boundary(record.id)))
             let isWanted =
                 switch usage {
                 case .permissions: isAttached
@@ -61,26 +60,26 @@ extension AccountIdentities {
                 }
             return isWanted && record.path.hasPrefix(pathPrefix)
         }
-        var chosen = scope == .local ? [] : Array(AWSPolicies.all.all).filter(isChosen)
+        var matching = scope == .local ? [] : Array(AWSPolicies.all.all).filter(matchesFilter)
         if scope != .aws {
-            // The page before may have ended with AWS's policy of the same name.
-            let last = request.start.map { Place(String($0.text.prefix { $0 != " " })) }
-            if let last, let same = policies[last], isChosen(same) { chosen.append(same) }
-            // What the page can hold, and one more.
-            var room = request.count + 1
-            for record in policies.records(behind: last) where isChosen(record) {
-                chosen.append(record)
-                room -= 1
-                if room == 0 { break }
+            // The previous page may have ended with the AWS managed policy of the same name.
+            let last = request.start.map { SortKey(String($0.text.prefix { $0 != " " })) }
+            if let last, let same = policies[last], matchesFilter(same) { matching.append(same) }
+            // Collect one page, plus one record to detect a next page.
+            var remaining = request.count + 1
+            for record in policies.records(after: last) where matchesFilter(record) {
+                matching.append(record)
+                remaining -= 1
+                if remaining == 0 { break }
             }
         }
-        return Page(request, of: chosen.sorted { $0.listPlace < $1.listPlace }) { $0.listPlace }.map { policy($0) }
+        return Page(request, of: matching.sorted { $0.listSortKey < $1.listSortKey }) { $0.listSortKey }.map { policy($0) }
     }
 
-    /// Deletes a policy with its only version.
+    /// Deletes a policy, which must be unused and have only one version.
     package mutating func deletePolicy(_ arn: String) throws(IdentityFailure) {
         let record = try findPolicy(arn)
-        guard !isNeeded(.attachment(record.id)), !isNeeded(.boundary(record.id)) else {
+        guard !isReferenced(.attachment(record.id)), !isReferenced(.boundary(record.id)) else {
             throw IdentityFailure(.deleteConflict, "Cannot delete a policy attached to entities.")
         }
         guard record.versions.count == 1 else {
@@ -101,20 +100,20 @@ extension AccountIdentities {
 
     // MARK: ARNs
 
-    /// The account's own policy of that ARN: the only ones that can be changed.
+    /// Finds one of the account's own policies by ARN. Only these can be changed.
     func findPolicy(_ arn: String) throws(IdentityFailure) -> PolicyRecord {
         guard let record = try record(ofPolicy: arn), policies[id: record.id] != nil else { throw PolicyRecord.missing(arn) }
         return record
     }
 
-    /// The policy of that ARN, if there is one.
+    /// Returns the policy with that ARN, if any.
     ///
-    /// - Throws: ValidationError for what is no ARN.
+    /// - Throws: ValidationError if the ARN is malformed.
     func record(ofPolicy arn: String) throws(IdentityFailure) -> PolicyRecord? {
         let fields = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
         guard fields.count == 6, fields[0] == "arn" else { throw .unreadableARN }
-        let place = Place(ignoringCase: String(arn.split(separator: "/").last ?? ""))
-        let candidates = [policies[place], AWSPolicies.all[place]].compactMap { $0 }
+        let sortKey = SortKey(ignoringCase: String(arn.split(separator: "/").last ?? ""))
+        let candidates = [policies[sortKey], AWSPolicies.all[sortKey]].compactMap { $0 }
         return candidates.first { self.arn(of: $0).foldingCase == arn.foldingCase }
     }
 
@@ -124,6 +123,6 @@ extension AccountIdentities {
 }
 
 extension PolicyRecord {
-    /// Where it stands in lists: AWS's own policies can have the names of the account's.
-    var listPlace: Place { Place("\(place.text) \(id)") }
+    /// The policy's position in lists. Includes the ID, since an AWS managed policy and a local one can share a name.
+    var listSortKey: SortKey { SortKey("\(sortKey.text) \(id)") }
 }

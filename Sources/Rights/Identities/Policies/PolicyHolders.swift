@@ -1,6 +1,6 @@
 internal import Policies
 
-/// What policies can hang on, by its name.
+/// A user, group or role that can have policies, identified by name.
 package enum PolicyHolder: Sendable {
     case user(String)
     case group(String)
@@ -16,29 +16,29 @@ extension AccountIdentities {
         }
     }
 
-    /// For those that are to be deleted: managed policies are named first.
+    /// Checks that a record that is being deleted has no policies. Attached policies are reported before inline ones.
     func requireNoPolicies(_ record: some PolicyHolding) throws(IdentityFailure) {
-        guard record.attachedPolicies.isEmpty else { throw .mustFirst("detach all policies") }
-        guard record.inlinePolicies.isEmpty else { throw .mustFirst("delete policies") }
+        guard record.attachedPolicies.isEmpty else { throw .deletionBlocked("detach all policies") }
+        guard record.inlinePolicies.isEmpty else { throw .deletionBlocked("delete policies") }
     }
 }
 
 extension PolicyDocument {
-    /// A document of a user, group or role, or of a managed policy.
+    /// Validates an identity policy, whether inline or managed.
     ///
-    /// - Throws: MalformedPolicyDocument with AWS's sentence.
+    /// - Throws: MalformedPolicyDocument with AWS's message.
     convenience init(identityPolicy text: String) throws(IdentityFailure) {
         do throws(PolicyError) { _ = try Policy(text, for: .identity) } catch { throw IdentityFailure(error) }
         self.init(text)
     }
 
-    /// White space does not count.
+    /// The document's size for quotas, which excludes whitespace.
     var characterCount: Int { PolicyText.countedCharacters(of: text) }
 }
 
 extension Sequence<PolicyDocument> {
-    /// Whether a record can hold them all.
-    var fitRecord: Bool { reduce(0) { $0 + $1.text.utf8.count } <= Quota.documentBytesMax }
+    /// Whether the documents together fit into one record.
+    var fitsInRecord: Bool { reduce(0) { $0 + $1.text.utf8.count } <= Quota.documentBytesMax }
 }
 
 extension IdentityFailure {

@@ -1,5 +1,5 @@
 package struct PolicyVersion: Hashable, Sendable {
-    /// `v1`.
+    /// The version ID, such as `v1`.
     package let id: String
     package let isDefault: Bool
     package let createdAt: Int64
@@ -8,18 +8,18 @@ package struct PolicyVersion: Hashable, Sendable {
     static func id(_ number: Int) -> String { "v\(number)" }
 }
 
-/// Versions of managed policies: up to five, of which one counts (iam-api.md 6.2).
+/// Versions of managed policies: up to five, of which only the default is in effect (iam-api.md 6.2).
 extension AccountIdentities {
     package mutating func createPolicyVersion(
         _ arn: String, document: String, asDefault isDefault: Bool, at now: Int64
     ) throws(IdentityFailure) -> PolicyVersion {
         guard var record = try record(ofPolicy: arn), policies[id: record.id] != nil else { throw .notAttachable(arn) }
-        let document = try checkedVersion(document)
+        let document = try validatedVersionDocument(document)
         guard record.versions.count < Quota.versionsPerPolicyMax else {
             throw IdentityFailure(
                 .limitExceeded, "A managed policy can have up to 5 versions. Before you create a new version, you must delete an existing version.")
         }
-        guard (record.versions.map(\.document) + [document]).fitRecord else { throw .documentsTooLong }
+        guard (record.versions.map(\.document) + [document]).fitsInRecord else { throw .documentsTooLong }
         record.newestVersion += 1
         if isDefault { record.defaultVersion = record.newestVersion }
         let version = PolicyRecord.Version(number: record.newestVersion, createdAt: now, document: document)
@@ -33,12 +33,12 @@ extension AccountIdentities {
         return version(record.versions[position], of: record)
     }
 
-    /// The newest first.
+    /// Lists the versions, newest first.
     package func policyVersions(_ arn: String, _ request: PageRequest) throws(IdentityFailure) -> Page<PolicyVersion> {
         guard let record = try record(ofPolicy: arn) else { throw .notAttachable(arn) }
         return Page(request, of: record.versions.reversed()) { version in
-            // Counts down, with the same number of digits.
-            Place(String(UInt64.max - UInt64(version.number)))
+            // The sort key descends with the version number, and always has the same number of digits.
+            SortKey(String(UInt64.max - UInt64(version.number)))
         }.map { version($0, of: record) }
     }
 
@@ -57,11 +57,11 @@ extension AccountIdentities {
         put(record)
     }
 
-    /// Checks a document that is to be a version.
-    func checkedVersion(_ text: String) throws(IdentityFailure) -> PolicyDocument {
+    /// Validates the document of a new policy version.
+    func validatedVersionDocument(_ text: String) throws(IdentityFailure) -> PolicyDocument {
         let document = try PolicyDocument(identityPolicy: text)
-        try Quota.policySize.admit(document.characterCount)
-        guard [document].fitRecord else { throw Quota.policySize.exceeded }
+        try Quota.policySize.check(document.characterCount)
+        guard [document].fitsInRecord else { throw Quota.policySize.exceeded }
         return document
     }
 
@@ -78,7 +78,7 @@ extension AccountIdentities {
         return (record, position)
     }
 
-    /// A version that can be changed: AWS's own cannot.
+    /// Finds a version of one of the account's own policies. AWS managed policies cannot be changed.
     private func findOwn(_ id: String, of arn: String) throws(IdentityFailure) -> (PolicyRecord, Int) {
         let found = try find(id, of: arn)
         guard policies[id: found.0.id] != nil else { throw PolicyRecord.missing(arn) }

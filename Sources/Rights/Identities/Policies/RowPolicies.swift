@@ -1,14 +1,14 @@
 package import Policies
 
-/// The policies in the row of a user, group, role or managed policy, for checks that go through all rows.
+/// The policies in the row of a user, group, role or managed policy, for checks that scan all rows.
 package struct RowPolicies {
-    /// The end of the ARN: `role/path/name`.
+    /// The resource part of the ARN, such as `role/path/name`.
     package let resource: String
-    /// Each with words for a sentence: `its trust policy`.
+    /// Each policy with a phrase that names it in messages, such as `the trust policy`.
     package private(set) var policies: [(words: String, policy: Policy)] = []
 
-    /// - Parameter key: Within the account.
-    /// - Returns: Nil for a row of another kind.
+    /// - Parameter key: The row's key within its account.
+    /// - Returns: Nil for other kinds of rows.
     package init?(key: [UInt8], content: [UInt8]) {
         let record: (any NamedRecord)? =
             switch key.first.flatMap(RowKind.init) {
@@ -27,7 +27,7 @@ package struct RowPolicies {
         }
     }
 
-    private mutating func add(_ document: PolicyDocument, _ use: PolicyUse, _ words: String) {
-        if let policy = try? document.policy(for: use) { policies.append((words, policy)) }
+    private mutating func add(_ document: PolicyDocument, _ use: PolicyUse, _ label: String) {
+        if let policy = try? document.policy(for: use) { policies.append((label, policy)) }
     }
 }

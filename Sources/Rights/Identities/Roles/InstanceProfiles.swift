@@ -1,16 +1,17 @@
 package struct InstanceProfile: Hashable, Sendable {
     package let identity: Identity
     package let role: Role?
-    package let tags: [Tag]
+    package let tags: [IAMTag]
 }
 
-/// Instance profiles: a role under another name (iam-api.md section 9). Nothing here runs on instances, but set-ups make them.
+/// Instance profiles: named containers for a role (iam-api.md section 9). Conclave runs nothing on instances, but
+/// provisioning tools create them.
 extension AccountIdentities {
     package mutating func createInstanceProfile(
-        _ name: String, path: String = "/", tags: [Tag] = [], id: String, at now: Int64
+        _ name: String, path: String = "/", tags: [IAMTag] = [], id: String, at now: Int64
     ) throws(IdentityFailure) -> InstanceProfile {
         let tags = try Self.merged(tags, of: InstanceProfileRecord.self)
-        try admit(InstanceProfileRecord.self, name)
+        try checkCanCreate(InstanceProfileRecord.self, name)
         let record = InstanceProfileRecord(name: name, path: path, id: id, createdAt: now, tags: tags)
         put(record)
         return instanceProfile(record)
@@ -26,13 +27,13 @@ extension AccountIdentities {
 
     package func instanceProfiles(ofRole name: String, _ request: PageRequest) throws(IdentityFailure) -> Page<InstanceProfile> {
         let role = try find(RoleRecord.self, name)
-        let records = instanceProfiles.records(behind: request.start).filter { $0.role == role.id }
-        return Page(request, of: records) { $0.place }.map { instanceProfile($0) }
+        let records = instanceProfiles.records(after: request.start).filter { $0.role == role.id }
+        return Page(request, of: records) { $0.sortKey }.map { instanceProfile($0) }
     }
 
     package mutating func deleteInstanceProfile(_ name: String) throws(IdentityFailure) {
         let record = try find(InstanceProfileRecord.self, name)
-        guard record.role == nil else { throw .mustFirst("remove roles from instance profile") }
+        guard record.role == nil else { throw .deletionBlocked("remove roles from instance profile") }
         remove(record)
     }
 

@@ -1,28 +1,28 @@
 package struct Role: Hashable, Sendable {
     package let identity: Identity
-    /// Who may take the role; users and roles by their ARNs, or by unique id if they are gone.
+    /// Defines who may assume the role. Users and roles appear by ARN, or by unique ID if they were deleted.
     package let trustPolicy: String
     package let description: String?
     /// In seconds.
     package let maxSessionDuration: Int
     package let lastUse: LastUse?
-    package let tags: [Tag]
-    /// ARN of the managed policy that bounds what the role can be granted.
+    package let tags: [IAMTag]
+    /// The ARN of the managed policy that caps the role's permissions.
     package let permissionsBoundary: String?
 }
 
 /// Roles (iam-api.md section 7).
 extension AccountIdentities {
-    /// Seconds that a session can last, unless the role says otherwise.
+    /// The default maximum session duration, in seconds.
     package static let sessionDurationDefault = 3_600
 
     package mutating func createRole(
         _ name: String, path: String = "/", trustPolicy: String, description: String? = nil, maxSessionDuration: Int = sessionDurationDefault,
-        boundary: String? = nil, tags: [Tag] = [], id: String, at now: Int64
+        boundary: String? = nil, tags: [IAMTag] = [], id: String, at now: Int64
     ) throws(IdentityFailure) -> Role {
         let tags = try Self.merged(tags, of: RoleRecord.self)
-        let trustPolicy = try checkedTrust(trustPolicy)
-        try admit(RoleRecord.self, name)
+        let trustPolicy = try validatedTrustPolicy(trustPolicy)
+        try checkCanCreate(RoleRecord.self, name)
         let record = RoleRecord(
             name: name, path: path, id: id, createdAt: now, trustPolicy: trustPolicy, description: description?.isEmpty == true ? nil : description,
             maxSessionDuration: maxSessionDuration, boundary: try boundary.map(boundaryID), tags: tags)
@@ -36,7 +36,7 @@ extension AccountIdentities {
         page(RoleRecord.self, request, pathPrefix: pathPrefix).map { role($0) }
     }
 
-    /// Changes what is given.
+    /// Updates the fields that are not nil.
     package mutating func updateRole(_ name: String, description: String? = nil, maxSessionDuration: Int? = nil) throws(IdentityFailure) -> Role {
         var record = try find(RoleRecord.self, name)
         if let description { record.description = description.isEmpty ? nil : description }
@@ -47,19 +47,19 @@ extension AccountIdentities {
 
     package mutating func updateTrustPolicy(_ document: String, ofRole name: String) throws(IdentityFailure) {
         var record = try find(RoleRecord.self, name)
-        record.trustPolicy = try checkedTrust(document)
+        record.trustPolicy = try validatedTrustPolicy(document)
         put(record)
     }
 
     package mutating func deleteRole(_ name: String) throws(IdentityFailure) {
         let record = try find(RoleRecord.self, name)
-        guard !isNeeded(.profile(record.id)) else { throw .mustFirst("remove roles from instance profile") }
+        guard !isReferenced(.profile(record.id)) else { throw .deletionBlocked("remove roles from instance profile") }
         try requireNoPolicies(record)
         remove(record)
-        forgetUse(of: record.id)
+        removeLastUse(of: record.id)
     }
 
-    func role(_ record: RoleRecord) -> Role { role(record, trustPolicy: shownTrust(record)) }
+    func role(_ record: RoleRecord) -> Role { role(record, trustPolicy: trustPolicyForDisplay(record)) }
 
     func role(_ record: RoleRecord, trustPolicy: String) -> Role {
         Role(

@@ -1,17 +1,18 @@
-/// Where a statement stands in the text of its policy, as AWS's simulator counts (iam-api.md 6.5).
+/// A statement's location in its policy's text, counted as AWS's simulator does (iam-api.md 6.5).
 package struct StatementRange: Hashable, Sendable {
-    /// Both are counted from 1, the column in characters.
+    /// Line and column are 1-based; the column counts characters.
     package struct Position: Hashable, Sendable {
         package var line = 1
         package var column = 1
     }
 
-    /// Behind the bracket that opens `Statement`, or else the end of the statement before.
+    /// Just after the bracket that opens `Statement`, or else the end of the previous statement.
     package let start: Position
-    /// Behind its closing brace.
+    /// Just after the statement's closing brace.
     package let end: Position
 
-    /// - Parameter document: One that was read as a policy. Only its `Statement` is a list or an object.
+    /// - Parameter document: A valid policy, in which `Statement` is the only top-level member that is a list or an
+    ///   object.
     static func all(in document: String) -> [StatementRange] {
         var ranges: [StatementRange] = []
         var (position, start) = (Position(), Position())

@@ -1,25 +1,25 @@
-/// Something of an account that has a row of its own. Its JSON is what later releases read: members can be added, if they may be absent, and never
-/// change their meaning.
+/// An IAM record that is stored as one row of its account. Later releases read its JSON, so new members must be
+/// optional and existing members must never change meaning.
 protocol IdentityRecord: Codable, Equatable, Sendable {
     static var kind: RowKind { get }
     static var table: WritableKeyPath<AccountIdentities, Table<Self>> { get }
 
-    /// Where it stands among the records of its kind; no two stand in one place.
-    var place: Place { get }
-    /// By which it is found too, the first for life.
+    /// The record's key, unique among the records of its kind.
+    var sortKey: SortKey { get }
+    /// Secondary keys by which the record can be looked up. The first never changes.
     var ids: [String] { get }
-    /// The other records that this one needs.
-    var references: [Reference] { get }
-    /// By how many bytes it may grow in an account that is full.
+    /// The other records that this one refers to.
+    var references: [RecordReference] { get }
+    /// Bytes reserved so that the record can still grow when its account is full.
     var reservedByteCount: Int { get }
 }
 
 extension IdentityRecord {
-    var references: [Reference] { [] }
+    var references: [RecordReference] { [] }
     var reservedByteCount: Int { 0 }
 }
 
-/// What a row holds: the first byte of its key, for ever.
+/// The type of a row's record, stored as the first byte of the row's key. The values must never change.
 enum RowKind: UInt8, CaseIterable, Sendable {
     case account = 1
     case user = 2
@@ -31,9 +31,9 @@ enum RowKind: UInt8, CaseIterable, Sendable {
     case lastUse = 8
     case providerKeys = 9
 
-    var record: any IdentityRecord.Type {
+    var recordType: any IdentityRecord.Type {
         switch self {
-        case .account: AccountRecord.self
+        case .account: AccountSettingsRecord.self
         case .user: UserRecord.self
         case .group: GroupRecord.self
         case .role: RoleRecord.self
@@ -45,8 +45,8 @@ enum RowKind: UInt8, CaseIterable, Sendable {
         }
     }
 
-    /// Whether rows of this kind decide who may do what.
-    var decidesAccess: Bool {
+    /// Whether rows of this kind affect authorization.
+    var affectsAuthorization: Bool {
         switch self {
         case .user, .group, .role, .policy: true
         case .account, .instanceProfile, .openIDProvider, .lastUse, .providerKeys: false
@@ -54,9 +54,9 @@ enum RowKind: UInt8, CaseIterable, Sendable {
     }
 }
 
-/// That one record needs another, by the other's unique id.
-enum Reference: Hashable, Sendable {
-    /// A managed policy grants something.
+/// A dependency of one record on another, identified by the other's unique ID.
+enum RecordReference: Hashable, Sendable {
+    /// A managed policy is attached.
     case attachment(String)
     /// A managed policy is a permissions boundary.
     case boundary(String)
@@ -66,15 +66,15 @@ enum Reference: Hashable, Sendable {
     case profile(String)
 }
 
-// MARK: What several kinds have
+// MARK: Traits shared by several record types
 
-/// A record with a name that is looked up without regard to case, and a path.
+/// A record with a case-insensitive name and a path.
 protocol NamedRecord: IdentityRecord {
-    /// In ARNs: `user`.
+    /// The resource type in ARNs, such as `user`.
     static var resourceType: String { get }
     static var quota: Quota { get }
     static func missing(_ name: String) -> IdentityFailure
-    static func taken(_ name: String) -> IdentityFailure
+    static func alreadyExists(_ name: String) -> IdentityFailure
 
     var name: String { get set }
     var path: String { get set }
@@ -84,15 +84,15 @@ protocol NamedRecord: IdentityRecord {
 }
 
 extension NamedRecord {
-    var place: Place { Place(ignoringCase: name) }
+    var sortKey: SortKey { SortKey(ignoringCase: name) }
     var ids: [String] { [id] }
 }
 
 /// A user, a group or a role.
 protocol PolicyHolding: NamedRecord {
-    /// As texts of AWS name the kind: `user`.
-    static var word: String { get }
-    /// Most characters of all inline policies together, white space not counted.
+    /// The kind's name in AWS's messages, such as `user`.
+    static var kindName: String { get }
+    /// Maximum total characters of all inline policies, excluding whitespace.
     static var inlinePolicySizeMax: Int { get }
     static var attachmentQuota: Quota { get }
 
@@ -102,22 +102,22 @@ protocol PolicyHolding: NamedRecord {
 }
 
 extension PolicyHolding {
-    static var resourceType: String { word }
-    static func missing(_ name: String) -> IdentityFailure { .missing("The \(word) with name \(name) cannot be found.") }
+    static var resourceType: String { kindName }
+    static func missing(_ name: String) -> IdentityFailure { .missing("The \(kindName) with name \(name) cannot be found.") }
 }
 
-/// A user or a role.
-protocol Bounded: PolicyHolding {
+/// A record that can have a permissions boundary: a user or a role.
+protocol BoundaryHolding: PolicyHolding {
     /// Unique id of the managed policy that is its permissions boundary.
     var boundary: String? { get set }
 }
 
-extension Bounded {
-    var policyReferences: [Reference] { attachedPolicies.map { .attachment($0) } + (boundary.map { [.boundary($0)] } ?? []) }
+extension BoundaryHolding {
+    var policyReferences: [RecordReference] { attachedPolicies.map { .attachment($0) } + (boundary.map { [.boundary($0)] } ?? []) }
 }
 
 protocol Taggable: IdentityRecord {
-    /// Whether two keys that differ in case only are one.
+    /// Whether tag keys are case-insensitive.
     static var tagKeysIgnoreCase: Bool { get }
-    var tags: [Tag] { get set }
+    var tags: [IAMTag] { get set }
 }

@@ -1,14 +1,14 @@
 internal import Policies
 internal import Synchronization
 
-/// The text of a policy, byte for byte as it was given, and what it means.
+/// A policy's text, byte for byte as it was submitted, and its parsed form.
 ///
-/// Copies share the meaning, which is found out when somebody asks for it first.
+/// The text is parsed on first use, and copies of a record share the result.
 final class PolicyDocument: Codable, Equatable, Sendable {
     let text: String
     private let compiled = Mutex<Policy?>(nil)
 
-    /// - Parameter text: One that ``Policies/Policy`` has accepted.
+    /// - Parameter text: A document that ``Policies/Policy`` has already validated.
     init(_ text: String) { self.text = text }
 
     init(from decoder: any Decoder) throws { text = try decoder.singleValueContainer().decode(String.self) }
@@ -20,9 +20,10 @@ final class PolicyDocument: Codable, Equatable, Sendable {
 
     static func == (left: PolicyDocument, right: PolicyDocument) -> Bool { left.text.utf8.elementsEqual(right.text.utf8) }
 
-    /// What the document means; always asked with the same words, for it hangs in one place.
+    /// Returns the parsed policy. The cache ignores the arguments: a document belongs to one record, so they never
+    /// vary.
     ///
-    /// - Throws: For a document without a meaning, which only damage can bring.
+    /// - Throws: If the document cannot be parsed, which only corruption can cause.
     func policy(for use: PolicyUse, arn: String? = nil) throws(PolicyError) -> Policy {
         if let policy = compiled.withLock({ $0 }) { return policy }
         let policy = try Policy(stored: text, for: use, arn: arn)

@@ -1,30 +1,31 @@
 internal import FoundationEssentials
 
-struct UserRecord: Bounded, Taggable {
+struct UserRecord: BoundaryHolding, Taggable {
     static let kind = RowKind.user
     static var table: WritableKeyPath<AccountIdentities, Table<Self>> { \.users }
-    static let word = "user"
+    static let kindName = "user"
     static let quota = Quota.users
     static let attachmentQuota = Quota.attachedPoliciesPerUser
     static let inlinePolicySizeMax = Quota.userPolicySizeMax
     static let tagKeysIgnoreCase = true
-    static func taken(_ name: String) -> IdentityFailure { .taken("User with name \(name) already exists.") }
+    static func alreadyExists(_ name: String) -> IdentityFailure { .alreadyExists("User with name \(name) already exists.") }
 
     var name: String
     var path: String
     let id: String
     let createdAt: Int64
-    @Listed var accessKeys: [AccessKeyRecord] = []
-    /// Unique ids.
-    @Listed var groups: [String] = []
-    @Listed var inlinePolicies: [InlinePolicy] = []
-    @Listed var attachedPolicies: [String] = []
+    @OmittedIfEmpty var accessKeys: [AccessKeyRecord] = []
+    /// The unique IDs of the user's groups.
+    @OmittedIfEmpty var groups: [String] = []
+    @OmittedIfEmpty var inlinePolicies: [InlinePolicy] = []
+    @OmittedIfEmpty var attachedPolicies: [String] = []
     var boundary: String?
-    @Listed var tags: [Tag] = []
+    @OmittedIfEmpty var tags: [IAMTag] = []
 
     var ids: [String] { [id] + accessKeys.map(\.id) }
-    var references: [Reference] { policyReferences + groups.map { .membership($0) } }
-    /// A lost key can always be deactivated, and `false` is longer than `true`.
+    var references: [RecordReference] { policyReferences + groups.map { .membership($0) } }
+    /// Reserves one byte per active key, since `false` is longer than `true` and deactivating a leaked key must always
+    /// succeed.
     var reservedByteCount: Int { accessKeys.count { $0.isActive } }
 }
 
@@ -32,7 +33,7 @@ struct AccessKeyRecord: Codable, Equatable, Sendable {
     let id: String
     let createdAt: Int64
     var isActive: Bool
-    /// Made by whoever made the key; nobody here can read it.
+    /// The secret, encrypted by the code that created the key. This module cannot decrypt it.
     let wrappedSecret: Data
 }
 
@@ -44,50 +45,50 @@ struct InlinePolicy: Codable, Equatable, Sendable {
 struct GroupRecord: PolicyHolding {
     static let kind = RowKind.group
     static var table: WritableKeyPath<AccountIdentities, Table<Self>> { \.groups }
-    static let word = "group"
+    static let kindName = "group"
     static let quota = Quota.groups
     static let attachmentQuota = Quota.attachedPoliciesPerGroup
     static let inlinePolicySizeMax = Quota.groupPolicySizeMax
-    static func taken(_ name: String) -> IdentityFailure { .taken("Group with name \(name) already exists.") }
+    static func alreadyExists(_ name: String) -> IdentityFailure { .alreadyExists("Group with name \(name) already exists.") }
 
     var name: String
     var path: String
     let id: String
     let createdAt: Int64
-    @Listed var inlinePolicies: [InlinePolicy] = []
-    @Listed var attachedPolicies: [String] = []
+    @OmittedIfEmpty var inlinePolicies: [InlinePolicy] = []
+    @OmittedIfEmpty var attachedPolicies: [String] = []
 
-    var references: [Reference] { attachedPolicies.map { .attachment($0) } }
+    var references: [RecordReference] { attachedPolicies.map { .attachment($0) } }
 }
 
-struct RoleRecord: Bounded, Taggable {
+struct RoleRecord: BoundaryHolding, Taggable {
     static let kind = RowKind.role
     static var table: WritableKeyPath<AccountIdentities, Table<Self>> { \.roles }
-    static let word = "role"
+    static let kindName = "role"
     static let quota = Quota.roles
     static let attachmentQuota = Quota.attachedPoliciesPerRole
     static let inlinePolicySizeMax = Quota.rolePolicySizeMax
     static let tagKeysIgnoreCase = true
-    static func taken(_ name: String) -> IdentityFailure { .taken("Role with name \(name) already exists.") }
+    static func alreadyExists(_ name: String) -> IdentityFailure { .alreadyExists("Role with name \(name) already exists.") }
 
     var name: String
     var path: String
     let id: String
     let createdAt: Int64
-    /// With unique ids in place of the account's users and roles.
+    /// The trust policy, with users and roles replaced by their unique IDs.
     var trustPolicy: PolicyDocument
     var description: String?
     /// In seconds.
     var maxSessionDuration: Int
-    @Listed var inlinePolicies: [InlinePolicy] = []
-    @Listed var attachedPolicies: [String] = []
+    @OmittedIfEmpty var inlinePolicies: [InlinePolicy] = []
+    @OmittedIfEmpty var attachedPolicies: [String] = []
     var boundary: String?
-    @Listed var tags: [Tag] = []
+    @OmittedIfEmpty var tags: [IAMTag] = []
 
-    var references: [Reference] { policyReferences }
+    var references: [RecordReference] { policyReferences }
 }
 
-/// A managed policy of the account, or one of AWS's.
+/// A managed policy, either the account's own or one of AWS's.
 struct PolicyRecord: NamedRecord, Taggable {
     static let kind = RowKind.policy
     static var table: WritableKeyPath<AccountIdentities, Table<Self>> { \.policies }
@@ -95,7 +96,7 @@ struct PolicyRecord: NamedRecord, Taggable {
     static let quota = Quota.policies
     static let tagKeysIgnoreCase = false
     static func missing(_ arn: String) -> IdentityFailure { .missing("Policy \(arn) was not found.") }
-    static func taken(_ name: String) -> IdentityFailure { .taken("A policy called \(name) already exists. Duplicate names are not allowed.") }
+    static func alreadyExists(_ name: String) -> IdentityFailure { .alreadyExists("A policy called \(name) already exists. Duplicate names are not allowed.") }
 
     struct Version: Codable, Equatable, Sendable {
         let number: Int
@@ -108,12 +109,12 @@ struct PolicyRecord: NamedRecord, Taggable {
     let id: String
     let createdAt: Int64
     let description: String?
-    /// The oldest first.
+    /// Oldest first.
     var versions: [Version]
     var defaultVersion: Int
-    /// The highest number that any version had: none is given twice.
+    /// The highest version number ever assigned. Numbers are never reused.
     var newestVersion: Int
-    @Listed var tags: [Tag] = []
+    @OmittedIfEmpty var tags: [IAMTag] = []
 }
 
 struct InstanceProfileRecord: NamedRecord, Taggable {
@@ -123,17 +124,17 @@ struct InstanceProfileRecord: NamedRecord, Taggable {
     static let quota = Quota.instanceProfiles
     static let tagKeysIgnoreCase = false
     static func missing(_ name: String) -> IdentityFailure { .missing("Instance Profile \(name) cannot be found.") }
-    static func taken(_ name: String) -> IdentityFailure { .taken("Instance Profile \(name) already exists.") }
+    static func alreadyExists(_ name: String) -> IdentityFailure { .alreadyExists("Instance Profile \(name) already exists.") }
 
     var name: String
     var path: String
     let id: String
     let createdAt: Int64
-    /// Unique id.
+    /// The role's unique ID.
     var role: String?
-    @Listed var tags: [Tag] = []
+    @OmittedIfEmpty var tags: [IAMTag] = []
 
-    var references: [Reference] { role.map { [.profile($0)] } ?? [] }
+    var references: [RecordReference] { role.map { [.profile($0)] } ?? [] }
 }
 
 struct OpenIDProviderRecord: Taggable {
@@ -141,59 +142,62 @@ struct OpenIDProviderRecord: Taggable {
     static var table: WritableKeyPath<AccountIdentities, Table<Self>> { \.openIDProviders }
     static let tagKeysIgnoreCase = false
 
-    /// Without `https://` and a trailing slash.
+    /// The URL without `https://` and without a trailing slash.
     let url: String
     let createdAt: Int64
-    @Listed var clientIDs: [String] = []
-    @Listed var thumbprints: [String] = []
-    @Listed var tags: [Tag] = []
-    /// True or nil. Apart from the URL, so that both spellings have one row, and a region with release 0.8.0 still finds the provider.
+    @OmittedIfEmpty var clientIDs: [String] = []
+    @OmittedIfEmpty var thumbprints: [String] = []
+    @OmittedIfEmpty var tags: [IAMTag] = []
+    /// True or nil. Stored separately from the URL, so that both spellings share one row and a region on release 0.8.0
+    /// still finds the provider.
     var hasTrailingSlash: Bool?
 
-    var place: Place { Place(url) }
+    var sortKey: SortKey { SortKey(url) }
     var ids: [String] { [url] }
 }
 
-/// The keys of an OpenID Connect provider. Apart from it, for nodes of a release that has none write providers without them.
+/// The keys of an OpenID Connect provider. They have their own row, since nodes of a release without key support would
+/// drop them when rewriting the provider.
 struct ProviderKeysRecord: IdentityRecord {
     static let kind = RowKind.providerKeys
     static var table: WritableKeyPath<AccountIdentities, Table<Self>> { \.providerKeys }
 
-    /// The provider's, as it has it.
+    /// The provider's `url`, as stored in its record.
     let url: String
-    /// Also the provider's: a new one of that URL has no keys yet.
+    /// The provider's creation time, so that a recreated provider does not inherit the old keys.
     let createdAt: Int64
     /// See ``OpenIDProvider/keySet``.
     let keySet: String
 
-    var place: Place { Place(url) }
+    var sortKey: SortKey { SortKey(url) }
     var ids: [String] { [] }
 }
 
-/// What is known of the account itself.
-struct AccountRecord: IdentityRecord {
+/// Account-wide IAM settings.
+struct AccountSettingsRecord: IdentityRecord {
     static let kind = RowKind.account
     static var table: WritableKeyPath<AccountIdentities, Table<Self>> { \.accounts }
-    /// There is one of them.
-    static let place = Place("account")
+    /// The key of the account's only record of this kind.
+    static let sortKey = SortKey("account")
 
     var alias: String?
-    /// Nil for an account that is open.
+    /// Nil if the account is enabled.
     var isDisabled: Bool?
 
-    var place: Place { Self.place }
+    var sortKey: SortKey { Self.sortKey }
     var ids: [String] { [] }
 }
 
-/// When an access key or a role was last used. Apart from them, for it changes often and decides nothing.
+/// When an access key or a role was last used. Stored separately, since it changes often and does not affect
+/// authorization.
 struct LastUseRecord: IdentityRecord {
     static let kind = RowKind.lastUse
     static var table: WritableKeyPath<AccountIdentities, Table<Self>> { \.lastUses }
 
-    /// The access key's, or the role's unique id.
+    /// The access key ID, or the role's unique ID.
     let id: String
     let use: LastUse
 
-    var place: Place { Place(id) }
+    var sortKey: SortKey { SortKey(id) }
     var ids: [String] { [id] }
 }

@@ -1,33 +1,33 @@
 internal import FoundationEssentials
 
-/// A stored row that is not what was written.
+/// A stored row is corrupt.
 package struct UnreadableRow: Error, Equatable, Sendable {
     package let key: [UInt8]
 }
 
-/// The key of a row: the kind of its record, and the record's place.
+/// The key of a row: its record's kind and sort key.
 struct RowKey: Hashable, Comparable, Sendable {
     let kind: RowKind
-    let place: Place
+    let sortKey: SortKey
 
     init(_ record: some IdentityRecord) {
         kind = type(of: record).kind
-        place = record.place
+        sortKey = record.sortKey
     }
 
     /// - Returns: Nil for a kind that this release does not know.
     init?(_ bytes: [UInt8]) {
         guard let kind = bytes.first.flatMap({ RowKind(rawValue: $0) }) else { return nil }
         self.kind = kind
-        place = Place(String(decoding: bytes.dropFirst(), as: UTF8.self))
+        sortKey = SortKey(String(decoding: bytes.dropFirst(), as: UTF8.self))
     }
 
-    var bytes: [UInt8] { [kind.rawValue] + place.text.utf8 }
+    var bytes: [UInt8] { [kind.rawValue] + sortKey.text.utf8 }
 
-    static func < (left: RowKey, right: RowKey) -> Bool { (left.kind.rawValue, left.place) < (right.kind.rawValue, right.place) }
+    static func < (left: RowKey, right: RowKey) -> Bool { (left.kind.rawValue, left.sortKey) < (right.kind.rawValue, right.sortKey) }
 }
 
-/// Records as JSON with sorted members, so that nodes write the same bytes.
+/// Encodes records as JSON with sorted members, so that all nodes write the same bytes.
 enum RowCoding {
     private static let encoder = {
         let encoder = JSONEncoder()
@@ -41,7 +41,7 @@ enum RowCoding {
     }
 
     static func decode<Record: IdentityRecord>(_ type: Record.Type, _ content: [UInt8]) -> Record? {
-        // What is wrong with the JSON helps nobody: the row is damaged, and its key says which.
+        // The decoding error is not useful: the row is corrupt, and its key identifies it.
         try? decoder.decode(type, from: Data(content))
     }
 }

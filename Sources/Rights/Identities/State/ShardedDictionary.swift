@@ -1,4 +1,4 @@
-/// A dictionary in many parts, so that changing a copy of it copies one part.
+/// A sharded dictionary, so that mutating a copy duplicates only one shard.
 struct ShardedDictionary<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     private var shards = [[Key: Value]](repeating: [:], count: 128)
 

@@ -1,17 +1,18 @@
 internal import FoundationEssentials
 
-/// A row as it is the same in every region that has the account: without the secrets of access keys, which each wraps under keys of its own.
+/// Converts rows for sharing between regions. A row is identical in every region except for access key secrets, which
+/// each region wraps under its own keys.
 package enum SharedRow {
-    /// The row with other wrapped secrets.
+    /// Returns the row with its wrapped secrets replaced.
     ///
-    /// - Parameter replace: Gets the id of each access key in it, and its wrapped secret.
-    /// - Throws: ``UnreadableRow`` for one that the account could not load.
+    /// - Parameter replace: Called with the ID and wrapped secret of each access key in the row.
+    /// - Throws: ``UnreadableRow`` if the account could not load the row.
     package static func replacingSecrets(
         key: [UInt8], content: [UInt8], _ replace: (_ id: String, _ wrapped: [UInt8]) throws -> [UInt8]
     ) throws -> [UInt8] {
         guard let rowKey = RowKey(key) else { return content }
-        let record = decode(rowKey.kind.record, content)
-        guard record?.place == rowKey.place else { throw UnreadableRow(key: key) }
+        let record = decode(rowKey.kind.recordType, content)
+        guard record?.sortKey == rowKey.sortKey else { throw UnreadableRow(key: key) }
         guard var user = record as? UserRecord else { return content }
         user.accessKeys = try user.accessKeys.map { key in
             AccessKeyRecord(
@@ -26,9 +27,10 @@ package enum SharedRow {
 }
 
 extension AccountIdentities {
-    /// Drops the last uses of keys and roles that the home region has deleted. Uses are not shared, so it could not.
-    package mutating func forgetStrayUses(max: Int) {
-        let stray = Array(lastUses.all).filter { users[id: $0.id] == nil && roles[id: $0.id] == nil }
-        for note in stray.prefix(max) { remove(note) }
+    /// Removes the last-use records of keys and roles that the home region has deleted. The home region cannot remove
+    /// them, since these records are not shared.
+    package mutating func removeOrphanedLastUses(max: Int) {
+        let orphans = Array(lastUses.all).filter { users[id: $0.id] == nil && roles[id: $0.id] == nil }
+        for record in orphans.prefix(max) { remove(record) }
     }
 }

@@ -1,14 +1,15 @@
-/// The records of one kind, in the order of their places.
+/// The records of one kind, ordered by sort key.
 ///
-/// A copy shares all records. They lie in chunks, so that changing a copy copies the references of one chunk.
+/// Copies share all records. Records are stored in chunks, so that mutating a copy duplicates only one chunk's
+/// references.
 struct Table<Record: IdentityRecord>: Sendable {
     private final class Row: Sendable {
-        let place: Place
+        let sortKey: SortKey
         let record: Record
         let byteCount: Int
 
         init(_ record: Record, byteCount: Int) {
-            place = record.place
+            sortKey = record.sortKey
             self.record = record
             self.byteCount = byteCount
         }
@@ -17,36 +18,36 @@ struct Table<Record: IdentityRecord>: Sendable {
     /// A longer chunk is split in two.
     private static var chunkRowCountMax: Int { 128 }
 
-    /// None is empty.
+    /// No chunk is empty.
     private var chunks: [[Row]] = []
-    /// Where records stand, by their ids.
-    private var places = ShardedDictionary<String, Place>()
+    /// Sort keys by record ID.
+    private var sortKeysByID = ShardedDictionary<String, SortKey>()
     private(set) var count = 0
-    /// Of all records, as they are stored.
+    /// The total stored size of all records.
     private(set) var byteCount = 0
 
-    var all: some LazySequenceProtocol & Sequence<Record> { records(behind: nil) }
+    var all: some LazySequenceProtocol & Sequence<Record> { records(after: nil) }
 
-    /// All behind a place, without a look at those in front of it.
-    func records(behind place: Place?) -> some LazySequenceProtocol & Sequence<Record> {
+    /// The records after a sort key, without scanning the earlier ones. Nil returns all records.
+    func records(after sortKey: SortKey?) -> some LazySequenceProtocol & Sequence<Record> {
         var rest: [ArraySlice<Row>] = []
         if !chunks.isEmpty {
-            let start = position { other in place.map { other <= $0 } ?? false }
+            let start = position { other in sortKey.map { other <= $0 } ?? false }
             rest = [chunks[start.chunk][start.row...]] + chunks[(start.chunk + 1)...].map { $0[...] }
         }
         let rows: FlattenSequence<[ArraySlice<Row>]> = rest.joined()
         return rows.lazy.map { $0.record }
     }
 
-    subscript(place: Place) -> Record? { find(place).map { chunks[$0.chunk][$0.row].record } }
+    subscript(sortKey: SortKey) -> Record? { find(sortKey).map { chunks[$0.chunk][$0.row].record } }
 
-    subscript(id id: String) -> Record? { places[id].flatMap { self[$0] } }
+    subscript(id id: String) -> Record? { sortKeysByID[id].flatMap { self[$0] } }
 
-    /// - Parameter byteCount: Of the record, as it is stored.
+    /// - Parameter byteCount: The record's stored size.
     mutating func put(_ record: Record, byteCount: Int) {
         let new = Row(record, byteCount: byteCount)
         self.byteCount += byteCount
-        if let (chunk, row) = find(new.place) {
+        if let (chunk, row) = find(new.sortKey) {
             let old = chunks[chunk][row]
             self.byteCount -= old.byteCount
             dropIDs(of: old, keeping: Set(record.ids))
@@ -54,12 +55,12 @@ struct Table<Record: IdentityRecord>: Sendable {
         } else {
             insert(new)
         }
-        // Most changes leave the ids alone, and then the index is not copied.
-        for id in record.ids where places[id] != new.place { places[id] = new.place }
+        // Write only changed IDs, so that most updates do not copy the index.
+        for id in record.ids where sortKeysByID[id] != new.sortKey { sortKeysByID[id] = new.sortKey }
     }
 
-    mutating func remove(at place: Place) {
-        guard let (chunk, row) = find(place) else { return }
+    mutating func remove(at sortKey: SortKey) {
+        guard let (chunk, row) = find(sortKey) else { return }
         let old = chunks[chunk].remove(at: row)
         if chunks[chunk].isEmpty { chunks.remove(at: chunk) }
         count -= 1
@@ -70,38 +71,40 @@ struct Table<Record: IdentityRecord>: Sendable {
     private mutating func insert(_ new: Row) {
         count += 1
         guard !chunks.isEmpty else { return chunks.append([new]) }
-        let (chunk, row) = position { $0 < new.place }
+        let (chunk, row) = position { $0 < new.sortKey }
         chunks[chunk].insert(new, at: row)
         guard chunks[chunk].count > Self.chunkRowCountMax else { return }
         let (rows, half) = (chunks[chunk], Self.chunkRowCountMax / 2)
         chunks.replaceSubrange(chunk...chunk, with: [Array(rows[..<half]), Array(rows[half...])])
     }
 
-    /// Of a record that goes. Whoever has its ids by now keeps them: after a new name, the record stands in another place.
+    /// Removes an outgoing row's IDs from the index, except those that already point to another sort key, as they do
+    /// after a rename.
     private mutating func dropIDs(of row: Row, keeping kept: Set<String>) {
-        for id in row.record.ids where !kept.contains(id) && places[id] == row.place { places[id] = nil }
+        for id in row.record.ids where !kept.contains(id) && sortKeysByID[id] == row.sortKey { sortKeysByID[id] = nil }
     }
 
     // MARK: Searching
 
-    private func find(_ place: Place) -> (chunk: Int, row: Int)? {
+    private func find(_ sortKey: SortKey) -> (chunk: Int, row: Int)? {
         guard !chunks.isEmpty else { return nil }
-        let (chunk, row) = position { $0 < place }
-        return row < chunks[chunk].count && chunks[chunk][row].place == place ? (chunk, row) : nil
+        let (chunk, row) = position { $0 < sortKey }
+        return row < chunks[chunk].count && chunks[chunk][row].sortKey == sortKey ? (chunk, row) : nil
     }
 
-    /// The position of the first row that is not in front, or the end of the last chunk. There must be a chunk.
-    private func position(_ isInFront: (Place) -> Bool) -> (chunk: Int, row: Int) {
-        let chunk = Self.search(chunks.count - 1) { isInFront(chunks[$0][chunks[$0].count - 1].place) }
-        return (chunk, Self.search(chunks[chunk].count) { isInFront(chunks[chunk][$0].place) })
+    /// Returns the position of the first row for which `isBefore` is false, or the end of the last chunk. Requires at
+    /// least one chunk.
+    private func position(_ isBefore: (SortKey) -> Bool) -> (chunk: Int, row: Int) {
+        let chunk = Self.partitionPoint(chunks.count - 1) { isBefore(chunks[$0][chunks[$0].count - 1].sortKey) }
+        return (chunk, Self.partitionPoint(chunks[chunk].count) { isBefore(chunks[chunk][$0].sortKey) })
     }
 
-    /// The first number below `count` that is not in front, else `count`.
-    private static func search(_ count: Int, _ isInFront: (Int) -> Bool) -> Int {
+    /// Returns the first index below `count` for which `isBefore` is false, or `count` if there is none.
+    private static func partitionPoint(_ count: Int, _ isBefore: (Int) -> Bool) -> Int {
         var (low, high) = (0, count)
         while low < high {
             let middle = (low + high) / 2
-            if isInFront(middle) { low = middle + 1 } else { high = middle }
+            if isBefore(middle) { low = middle + 1 } else { high = middle }
         }
         return low
     }

@@ -1,14 +1,14 @@
 internal import FoundationEssentials
 
-package struct UserKey: Hashable, Sendable {
+package struct AccessKeyMetadata: Hashable, Sendable {
     package let id: String
     package let userName: String
     package let isActive: Bool
     package let createdAt: Int64
 }
 
-/// What it takes to check a signature, and whose it is.
-package struct SigningKey: Sendable {
+/// A user's access key, with what is needed to verify a signature and identify the signer.
+package struct UserSigningKey: Sendable {
     package let wrappedSecret: [UInt8]
     package let isActive: Bool
     package let user: Identity
@@ -16,15 +16,14 @@ package struct SigningKey: Sendable {
 
 /// Access keys of users (iam-api.md 5.2).
 extension AccountIdentities {
-    /// - Parameters:
-    ///   - id: New, of ``AccessKeyID``.
-    ///   - wrappedSecret: The secret, for whoever can unwrap it.
+    /// - Parameter id: A fresh ID from ``AccessKeyID``.
+    /// - Parameter wrappedSecret: The encrypted secret, which is opaque to this module.
     package mutating func createAccessKey(
         of reference: UserReference, id: String, wrappedSecret: [UInt8], at now: Int64
-    ) throws(IdentityFailure) -> UserKey {
+    ) throws(IdentityFailure) -> AccessKeyMetadata {
         var user = try find(reference)
-        try Quota.accessKeysPerUser.admit(user.accessKeys.count + 1)
-        // One in billions of random ids is there already.
+        try Quota.accessKeysPerUser.check(user.accessKeys.count + 1)
+        // About one in billions of random IDs collides with an existing one.
         guard users[id: id] == nil else { throw IdentityFailure(.serviceFailure, nil) }
         let key = AccessKeyRecord(id: id, createdAt: now, isActive: true, wrappedSecret: Data(wrappedSecret))
         user.accessKeys.append(key)
@@ -32,12 +31,12 @@ extension AccountIdentities {
         return accessKey(key, of: user)
     }
 
-    package func accessKeys(of reference: UserReference, _ request: PageRequest) throws(IdentityFailure) -> Page<UserKey> {
+    package func accessKeys(of reference: UserReference, _ request: PageRequest) throws(IdentityFailure) -> Page<AccessKeyMetadata> {
         let user = try find(reference)
-        return Page(request, of: user.accessKeys.sorted { $0.id < $1.id }) { Place($0.id) }.map { accessKey($0, of: user) }
+        return Page(request, of: user.accessKeys.sorted { $0.id < $1.id }) { SortKey($0.id) }.map { accessKey($0, of: user) }
     }
 
-    /// - Parameter id: Of a key of that user; those of others do not exist for it.
+    /// - Parameter id: One of that user's keys. Other users' keys are reported as not found.
     package mutating func setAccessKey(_ id: String, of reference: UserReference, active: Bool) throws(IdentityFailure) {
         var (user, position) = try find(id, of: reference)
         user.accessKeys[position].isActive = active
@@ -48,16 +47,16 @@ extension AccountIdentities {
         var (user, position) = try find(id, of: reference)
         user.accessKeys.remove(at: position)
         put(user)
-        forgetUse(of: id)
+        removeLastUse(of: id)
     }
 
-    package func signingKey(_ id: String) -> SigningKey? {
+    package func signingKey(_ id: String) -> UserSigningKey? {
         guard let user = users[id: id], let key = user.accessKeys.first(where: { $0.id == id }) else { return nil }
-        return SigningKey(wrappedSecret: Array(key.wrappedSecret), isActive: key.isActive, user: identity(user))
+        return UserSigningKey(wrappedSecret: Array(key.wrappedSecret), isActive: key.isActive, user: identity(user))
     }
 
-    private func accessKey(_ key: AccessKeyRecord, of user: UserRecord) -> UserKey {
-        UserKey(id: key.id, userName: user.name, isActive: key.isActive, createdAt: key.createdAt)
+    private func accessKey(_ key: AccessKeyRecord, of user: UserRecord) -> AccessKeyMetadata {
+        AccessKeyMetadata(id: key.id, userName: user.name, isActive: key.isActive, createdAt: key.createdAt)
     }
 
     private func find(_ id: String, of reference: UserReference) throws(IdentityFailure) -> (UserRecord, Int) {

@@ -1,17 +1,17 @@
 /// Groups, which have no tags and no boundary (iam-api.md 5.3).
 extension AccountIdentities {
     package mutating func createGroup(_ name: String, path: String = "/", id: String, at now: Int64) throws(IdentityFailure) -> Identity {
-        try admit(GroupRecord.self, name)
+        try checkCanCreate(GroupRecord.self, name)
         let record = GroupRecord(name: name, path: path, id: id, createdAt: now)
         put(record)
         return identity(record)
     }
 
-    /// A group and a page of its users.
+    /// Returns a group and one page of its users.
     package func group(_ name: String, _ request: PageRequest) throws(IdentityFailure) -> (group: Identity, users: Page<User>) {
         let record = try find(GroupRecord.self, name)
-        let members = users.records(behind: request.start).filter { $0.groups.contains(record.id) }
-        return (identity(record), Page(request, of: members) { $0.place }.map { user($0) })
+        let members = users.records(after: request.start).filter { $0.groups.contains(record.id) }
+        return (identity(record), Page(request, of: members) { $0.sortKey }.map { user($0) })
     }
 
     package func groups(_ request: PageRequest, pathPrefix: String = "/") -> Page<Identity> {
@@ -20,7 +20,7 @@ extension AccountIdentities {
 
     package func groups(ofUser name: String, _ request: PageRequest) throws(IdentityFailure) -> Page<Identity> {
         let records = try find(UserRecord.self, name).groups.compactMap { groups[id: $0] }
-        return Page(request, of: records.sorted { $0.place < $1.place }) { $0.place }.map { identity($0) }
+        return Page(request, of: records.sorted { $0.sortKey < $1.sortKey }) { $0.sortKey }.map { identity($0) }
     }
 
     package mutating func updateGroup(_ name: String, newName: String? = nil, newPath: String? = nil) throws(IdentityFailure) {
@@ -29,14 +29,14 @@ extension AccountIdentities {
 
     package mutating func deleteGroup(_ name: String) throws(IdentityFailure) {
         let record = try find(GroupRecord.self, name)
-        guard !isNeeded(.membership(record.id)) else { throw .mustFirst("remove users from group") }
+        guard !isReferenced(.membership(record.id)) else { throw .deletionBlocked("remove users from group") }
         try requireNoPolicies(record)
         remove(record)
     }
 
-    // MARK: Members. AWS looks for the user first.
+    // MARK: Membership (like AWS, looks up the user before the group)
 
-    /// Succeeds for a member, too.
+    /// Succeeds even if the user is already a member.
     package mutating func addUser(_ userName: String, toGroup groupName: String) throws(IdentityFailure) {
         var user = try find(UserRecord.self, userName)
         let group = try find(GroupRecord.self, groupName)
@@ -48,7 +48,7 @@ extension AccountIdentities {
         put(user)
     }
 
-    /// Succeeds for others than members, too.
+    /// Succeeds even if the user is not a member.
     package mutating func removeUser(_ userName: String, fromGroup groupName: String) throws(IdentityFailure) {
         var user = try find(UserRecord.self, userName)
         let group = try find(GroupRecord.self, groupName)

@@ -1,11 +1,11 @@
 package struct User: Hashable, Sendable {
     package let identity: Identity
-    package let tags: [Tag]
-    /// ARN of the managed policy that bounds what the user can be granted.
+    package let tags: [IAMTag]
+    /// The ARN of the managed policy that caps the user's permissions.
     package let permissionsBoundary: String?
 }
 
-/// A user, or a caller who means itself.
+/// Identifies a user by name, or by unique ID when the caller refers to itself.
 package enum UserReference: Sendable {
     case name(String)
     case id(String)
@@ -13,15 +13,14 @@ package enum UserReference: Sendable {
 
 /// Users (iam-api.md 5.1).
 extension AccountIdentities {
-    /// - Parameters:
-    ///   - boundary: ARN of a managed policy.
-    ///   - id: New, of ``UniqueID``.
-    ///   - now: In seconds since 1970; so everywhere.
+    /// - Parameter boundary: The ARN of a managed policy.
+    /// - Parameter id: A fresh ID from ``UniqueID``.
+    /// - Parameter now: In seconds since 1970, as in all methods of this type.
     package mutating func createUser(
-        _ name: String, path: String = "/", boundary: String? = nil, tags: [Tag] = [], id: String, at now: Int64
+        _ name: String, path: String = "/", boundary: String? = nil, tags: [IAMTag] = [], id: String, at now: Int64
     ) throws(IdentityFailure) -> User {
         let tags = try Self.merged(tags, of: UserRecord.self)
-        try admit(UserRecord.self, name)
+        try checkCanCreate(UserRecord.self, name)
         let record = UserRecord(name: name, path: path, id: id, createdAt: now, boundary: try boundary.map(boundaryID), tags: tags)
         put(record)
         return user(record)
@@ -37,12 +36,13 @@ extension AccountIdentities {
         try rename(UserRecord.self, name, to: newName, path: newPath)
     }
 
-    /// Refuses a user that still has something. AWS's order of several refusals is known for policies only.
+    /// Fails if the user still has policies, access keys or groups. AWS's order among these errors is known only for
+    /// policies.
     package mutating func deleteUser(_ name: String) throws(IdentityFailure) {
         let record = try find(UserRecord.self, name)
         try requireNoPolicies(record)
-        guard record.accessKeys.isEmpty else { throw .mustFirst("delete access keys") }
-        guard record.groups.isEmpty else { throw .mustFirst("remove users from group") }
+        guard record.accessKeys.isEmpty else { throw .deletionBlocked("delete access keys") }
+        guard record.groups.isEmpty else { throw .deletionBlocked("remove users from group") }
         remove(record)
     }
 

@@ -1,29 +1,31 @@
-/// One operator with one key and its values (iam.md section 3). A class, so that looking at one copies a single reference.
+/// One operator with one key and its values (iam.md section 3). A class, so that accessing a condition copies a single
+/// reference.
 final class Condition: Sendable {
-    /// Operator and key as the policy has them, for explanations.
+    /// The operator and key as written in the policy, for explanations.
     let text: String
     let comparison: ConditionOperator
     let key: ConditionKey
     let values: ConditionValues
-    /// The same in lower case, if the key may stand for a ``ContextValue/address(_:isVerified:)``.
-    private let addresses: ConditionValues?
+    /// `values` in lower case; set if the key can hold a ``ContextValue/address(_:isVerified:)``.
+    private let lowercasedValues: ConditionValues?
     private let isInDeny: Bool
-    /// The values as the policy has them, for explanations.
-    let written: [String]
-    /// Whether an operator for one value looks through a list. The issuer decides whether a claim is a list, and a Deny must hold either way.
+    /// The values as written in the policy, for explanations.
+    let originalValues: [String]
+    /// Whether a single-value operator also searches a list. The token's issuer decides whether a claim is a list, and
+    /// a Deny must apply either way.
     private let searchesLists: Bool
     /// Whether the key is `aws:FederatedProvider`, whose value has several spellings.
-    private let asksForProvider: Bool
+    private let isProviderKey: Bool
 
     init(
-        text: String, comparison: ConditionOperator, key: ConditionKey, values: ConditionValues, addresses: ConditionValues?, written: [String],
+        text: String, comparison: ConditionOperator, key: ConditionKey, values: ConditionValues, lowercasedValues: ConditionValues?, originalValues: [String],
         isInDeny: Bool, use: PolicyUse
     ) {
-        (self.text, self.comparison, self.key, self.written) = (text, comparison, key, written)
-        (self.values, self.addresses, self.isInDeny) = (values, addresses, isInDeny)
+        (self.text, self.comparison, self.key, self.originalValues) = (text, comparison, key, originalValues)
+        (self.values, self.lowercasedValues, self.isInDeny) = (values, lowercasedValues, isInDeny)
         let isClaim = if case .other(let name) = key { use == .trust || !key.hasServicePrefix || name.hasSuffix(":groups") } else { false }
         searchesLists = isInDeny && isClaim
-        asksForProvider = key == .known(.federatedProvider)
+        isProviderKey = key == .known(.federatedProvider)
     }
 
     func isMet(_ context: RequestContext, _ steps: StepBudget) -> Bool {
@@ -32,10 +34,10 @@ final class Condition: Sendable {
         if case .address(let text, let isVerified)? = found { return isMet(byAddress: text, isVerified: isVerified, context, steps) }
         if case .absence(let isWanted) = values { return isWanted.contains(found == nil) }
         guard let found else { return isMetWithoutKey }
-        if asksForProvider, case .text(let arn) = found { return isMet(byOneOf: Issuer.spellings(ofProvider: arn), context, steps) }
+        if isProviderKey, case .text(let arn) = found { return isMet(byOneOf: Issuer.spellings(ofProvider: arn), context, steps) }
         guard case .texts(let texts) = found else { return isMet(by: found, context, steps) }
         return switch comparison.quantifier {
-        // Section 3.4: several values want a word on how many of them must do.
+        // Section 3.4: a multivalued key normally requires `ForAllValues` or `ForAnyValue`.
         case .one: searchesLists && isMet(byOneOf: texts, context, steps)
         case .all: texts.allSatisfy { isMet(by: .text($0), context, steps) }
         case .any: texts.contains { isMet(by: .text($0), context, steps) }
@@ -44,11 +46,11 @@ final class Condition: Sendable {
 
     private func isMet(byAddress text: String, isVerified: Bool, _ context: RequestContext, _ steps: StepBudget) -> Bool {
         if case .absence(let isWanted) = values { return isWanted.contains(!isVerified) }
-        let isMet = (addresses ?? values).match(.text(text), context, steps).map { $0 != comparison.isNegated } ?? false
+        let isMet = (lowercasedValues ?? values).match(.text(text), context, steps).map { $0 != comparison.isNegated } ?? false
         return isVerified ? isMet : isMetWithoutKey || isInDeny && !comparison.isNegated && isMet
     }
 
-    /// Section 3.3.
+    /// Whether the condition holds when the key is absent (section 3.3).
     private var isMetWithoutKey: Bool {
         comparison.isIfExists || comparison.quantifier == .all || comparison.quantifier == .one && comparison.isNegated
     }
@@ -57,7 +59,7 @@ final class Condition: Sendable {
         values.match(value, context, steps).map { $0 != comparison.isNegated } ?? false
     }
 
-    /// One text must match; under a negated operator, none may.
+    /// At least one text must match; under a negated operator, none may.
     private func isMet(byOneOf texts: [String], _ context: RequestContext, _ steps: StepBudget) -> Bool {
         comparison.isNegated ? texts.allSatisfy { isMet(by: .text($0), context, steps) } : texts.contains { isMet(by: .text($0), context, steps) }
     }

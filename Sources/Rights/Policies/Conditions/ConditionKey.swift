@@ -1,16 +1,17 @@
-/// What a condition or a variable asks about a request. Made when a policy is compiled, so that a decision looks up no text.
+/// A request attribute that a condition or a policy variable refers to. Parsed when the policy is compiled, so that
+/// decisions need no string lookups.
 package enum ConditionKey: Hashable, Sendable {
     case known(KnownKey)
-    /// A tag of the caller: `aws:PrincipalTag/...`. The names of tags are in lower case here, for their case does not count.
+    /// A tag of the caller: `aws:PrincipalTag/...`. Tag names are case-insensitive, and stored here in lower case.
     case principalTag(String)
-    /// A tag that the request brings: `aws:RequestTag/...`.
+    /// A tag passed in the request: `aws:RequestTag/...`.
     case requestTag(String)
     /// A tag of the resource: `aws:ResourceTag/...`, `secretsmanager:ResourceTag/...`.
     case resourceTag(String)
     /// Any other key, in lower case.
     case other(String)
 
-    /// - Parameter text: As policies write it: `aws:SourceIp`.
+    /// - Parameter text: The key as written in a policy, such as `aws:SourceIp`.
     package init(_ text: String) {
         let name = text.lowercased()
         if let known = KnownKey(rawValue: name) {
@@ -32,7 +33,7 @@ package enum ConditionKey: Hashable, Sendable {
     }
 }
 
-/// The keys of iam.md sections 5 to 7, in lower case as they are compared.
+/// The condition keys of iam.md sections 5 to 7, in lower case for comparison.
 package enum KnownKey: String, Sendable {
     // The request.
     case currentTime = "aws:currenttime"
@@ -59,7 +60,7 @@ package enum KnownKey: String, Sendable {
     case multiFactorAuthAge = "aws:multifactorauthage"
     case sourceIdentity = "aws:sourceidentity"
     case federatedProvider = "aws:federatedprovider"
-    // A service that calls for somebody.
+    // A service that calls on a principal's behalf.
     case principalIsAWSService = "aws:principalisawsservice"
     case principalServiceName = "aws:principalservicename"
     case principalServiceNames = "aws:principalservicenameslist"
@@ -100,6 +101,6 @@ package enum KnownKey: String, Sendable {
     case transitiveTagKeys = "sts:transitivetagkeys"
     case roleAuthorizedByProvider = "sts:roleauthorizedbyidp"
 
-    /// Conclave's own: the cluster has signed the person in itself. No claim of a token can supply it.
+    /// Conclave-specific: the cluster itself signed the person in. No token claim can supply this key.
     case signIn = "conclave:signin"
 }

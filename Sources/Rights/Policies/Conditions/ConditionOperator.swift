@@ -1,4 +1,4 @@
-/// The name of a condition operator, taken apart: `ForAllValues:StringNotLikeIfExists` (iam.md section 3.2).
+/// A parsed condition operator, such as `ForAllValues:StringNotLikeIfExists` (iam.md section 3.2).
 struct ConditionOperator: Hashable, Sendable {
     /// What is compared, and how.
     enum Comparison: Hashable, Sendable {
@@ -9,7 +9,7 @@ struct ConditionOperator: Hashable, Sendable {
         case null
     }
 
-    /// How a value of the request stands to one of the policy.
+    /// The required ordering of the request's value relative to the policy's.
     enum Order: Sendable {
         case equal, less, lessOrEqual, greater, greaterOrEqual
 
@@ -24,7 +24,7 @@ struct ConditionOperator: Hashable, Sendable {
         }
     }
 
-    /// How many of the request's values must do.
+    /// How many of the request's values must match.
     enum Quantifier: Sendable {
         /// The key has one value.
         case one
@@ -35,25 +35,25 @@ struct ConditionOperator: Hashable, Sendable {
     }
 
     let comparison: Comparison
-    /// Whether no value of the policy may match, instead of one.
+    /// Whether the condition requires that none of the policy's values match, rather than at least one.
     let isNegated: Bool
     let quantifier: Quantifier
-    /// Whether a request without the key does.
+    /// Whether the condition holds for a request without the key (the `IfExists` suffix).
     let isIfExists: Bool
 
-    /// - Returns: Nil for what is no operator. Case does not count.
+    /// Parses an operator, ignoring case. Fails if it is unknown.
     init?(_ text: String) {
         var name = text.lowercased()[...]
         quantifier = name.drop(prefix: "forallvalues:") ? .all : name.drop(prefix: "foranyvalue:") ? .any : .one
         isIfExists = name.hasSuffix("ifexists")
         if isIfExists { name = name.dropLast("ifexists".count) }
-        guard let (comparison, isNegated) = Self.named[String(name)] else { return nil }
+        guard let (comparison, isNegated) = Self.operatorsByName[String(name)] else { return nil }
         if comparison == .null, quantifier != .one || isIfExists { return nil }
         self.comparison = comparison
         self.isNegated = isNegated
     }
 
-    private static let named: [String: (Comparison, isNegated: Bool)] = [
+    private static let operatorsByName: [String: (Comparison, isNegated: Bool)] = [
         "stringequals": (.string, false), "stringnotequals": (.string, true),
         "stringequalsignorecase": (.stringIgnoringCase, false), "stringnotequalsignorecase": (.stringIgnoringCase, true),
         "stringlike": (.pattern, false), "stringnotlike": (.pattern, true),
@@ -65,14 +65,14 @@ struct ConditionOperator: Hashable, Sendable {
         "dategreaterthan": (.date(.greater), false), "dategreaterthanequals": (.date(.greaterOrEqual), false),
         "bool": (.bool, false), "binaryequals": (.binary, false),
         "ipaddress": (.address, false), "notipaddress": (.address, true),
-        // Both names mean the same.
+        // `ArnEquals` and `ArnLike` are equivalent.
         "arnequals": (.arn, false), "arnlike": (.arn, false), "arnnotequals": (.arn, true), "arnnotlike": (.arn, true),
         "null": (.null, false),
     ]
 }
 
 extension Substring {
-    /// Takes `prefix` away, if it is there.
+    /// Removes `prefix` if present, and returns whether it was.
     fileprivate mutating func drop(prefix: String) -> Bool {
         guard hasPrefix(prefix) else { return false }
         removeFirst(prefix.count)

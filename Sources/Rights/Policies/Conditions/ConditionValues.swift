@@ -1,6 +1,6 @@
 /// The values that a condition compares with, compiled for its operator (iam.md section 3.2).
 enum ConditionValues: Hashable, Sendable {
-    /// With wildcards only if the operator knows them.
+    /// The patterns contain wildcards only if the operator supports them.
     case texts([Pattern])
     case textsIgnoringCase([Pattern])
     case arns([Pattern])
@@ -10,34 +10,34 @@ enum ConditionValues: Hashable, Sendable {
     case bools([Bool])
     case binaries([[UInt8]])
     case networks([Network])
-    /// Of `Null`: whether the key shall be absent.
+    /// The values of `Null`: whether the key must be absent.
     case absence([Bool])
-    /// No number, date or Boolean among them, though the operator wants one.
+    /// The operator requires numbers, dates or Booleans, but no value could be parsed as one.
     case unreadable
 
-    /// Whether one of them matches `value`. One whose variable is absent matches nothing (section 3.6).
+    /// Whether any of these values matches `value`. A value with an unresolved variable matches nothing (section 3.6).
     ///
-    /// - Returns: Nil when `value` cannot be compared at all: then not even a negated condition is met.
+    /// - Returns: Nil if `value` cannot be compared at all, in which case even a negated condition fails.
     func match(_ value: ContextValue, _ context: RequestContext, _ steps: StepBudget) -> Bool? {
         if case .dates(let dates, let order) = self, case .time(let time) = value { return dates.contains { order.holds(time, $0) } }
-        guard let text = value.single else { return nil }
+        guard let text = value.singleValue else { return nil }
         let bytes = text.utf8.span
         guard steps.take(stepCount(forByteCount: bytes.count)) else { return nil }
         switch self {
         case .texts(let patterns): return patterns.contains { $0.matches(bytes, context, steps) }
-        case .textsIgnoringCase(let patterns): return patterns.contains { Self.isFilled($0, context) { $0.isSameIgnoringCase(as: bytes, steps) } }
-        case .arns(let patterns): return patterns.contains { Self.isFilled($0, context) { Self.matches(arn: $0, bytes, steps) } }
+        case .textsIgnoringCase(let patterns): return patterns.contains { Self.matchesAfterSubstitution($0, context) { $0.isSameIgnoringCase(as: bytes, steps) } }
+        case .arns(let patterns): return patterns.contains { Self.matchesAfterSubstitution($0, context) { Self.matches(arn: $0, bytes, steps) } }
         case .numbers(let numbers, let order): return Self.number(text).map { number in numbers.contains { order.holds(number, $0) } }
         case .dates(let dates, let order): return PolicyDate.milliseconds(text).map { date in dates.contains { order.holds(date, $0) } }
         case .bools(let bools): return Self.bool(text).map(bools.contains)
         case .binaries(let binaries): return binaries.contains { $0.span.isSame(as: bytes) }
-        // What is no address lies in no network.
+        // A value that is not an IP address is in no network.
         case .networks(let networks): return Network(text).map { address in networks.contains { $0.contains(address) } } ?? false
         case .absence, .unreadable: return nil
         }
     }
 
-    /// What comparing a text with them costs, apart from the steps that wildcards count themselves.
+    /// The cost of comparing a text with these values, excluding the steps that wildcard matching counts itself.
     private func stepCount(forByteCount byteCount: Int) -> Int {
         switch self {
         case .texts, .absence, .unreadable: 4
@@ -46,25 +46,26 @@ enum ConditionValues: Hashable, Sendable {
         }
     }
 
-    private static func isFilled(_ pattern: Pattern, _ context: RequestContext, _ isMatch: (Span<UInt8>) -> Bool) -> Bool {
-        guard let filled = pattern.filled(context) else { return false }
+    private static func matchesAfterSubstitution(_ pattern: Pattern, _ context: RequestContext, _ isMatch: (Span<UInt8>) -> Bool) -> Bool {
+        guard let filled = pattern.substitutingVariables(context) else { return false }
         return isMatch(filled.span)
     }
 
-    /// Compares the last field by itself: only there do wildcards cover colons, for in front of it both sides have five.
+    /// Matches the last ARN field separately. Wildcards can span colons only there, since both sides have exactly five
+    /// colons before it.
     private static func matches(arn pattern: Span<UInt8>, _ text: Span<UInt8>, _ steps: StepBudget) -> Bool {
-        if pattern.count == 1, pattern[0] == Wildcard.run { return true }
-        guard let ours = pattern.lastFieldOfARN, let theirs = text.lastFieldOfARN else { return false }
-        return Wildcard.matches(pattern.extracting(first: ours), text.extracting(first: theirs), steps)
-            && Wildcard.matches(pattern.extracting(ours...), text.extracting(theirs...), steps)
+        if pattern.count == 1, pattern[0] == Wildcard.anySequence { return true }
+        guard let patternOffset = pattern.lastARNFieldOffset, let textOffset = text.lastARNFieldOffset else { return false }
+        return Wildcard.matches(pattern.extracting(first: patternOffset), text.extracting(first: textOffset), steps)
+            && Wildcard.matches(pattern.extracting(patternOffset...), text.extracting(textOffset...), steps)
     }
 
     static func bool(_ text: String) -> Bool? { text.isSameIgnoringCase(as: "true") ? true : text.isSameIgnoringCase(as: "false") ? false : nil }
 
-    /// Integers and decimals, exact to 15 digits.
+    /// Parses integers and decimals, exact to 15 digits.
     static func number(_ text: String) -> Double? {
-        // Swift reads more, such as `inf` and `0x10`.
-        guard text.utf8.allSatisfy({ ASCII.isDigit($0) || "+-.eE".utf8.contains($0) }) else { return nil }
+        // Swift's parser also accepts forms such as `inf` and `0x10`.
+        guard text.utf8.allSatisfy({ PolicyASCII.isDigit($0) || "+-.eE".utf8.contains($0) }) else { return nil }
         return Double(text)
     }
 }

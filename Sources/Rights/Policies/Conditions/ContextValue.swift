@@ -1,23 +1,25 @@
-/// Answers what a policy asks about a request; nil when the request has no such thing. Called only for keys that a policy names, each time
-/// that one does.
+/// Looks up a condition key for a request, returning nil if the request has no such key. Called only for keys that a
+/// policy names, once per use.
 package typealias RequestContext = (ConditionKey) -> ContextValue?
 
-/// What a request has under a condition key.
+/// The value of a condition key in a request.
 package enum ContextValue: Hashable, Sendable {
-    /// Also a number, an address, `true` or `false`.
+    /// A single value. Numbers, IP addresses and Booleans are also given as text.
     case text(String)
-    /// Of a key that may have several values, even if it has one or none now.
+    /// The values of a multivalued key, even if it currently has one or none.
     case texts([String])
     case time(millisecondsSince1970: Int64)
-    /// The values of tags whose keys differ only in case. A decision looks at one after the other: see ``TagChoices``.
+    /// The values of tags whose keys differ only in case. A decision evaluates each in turn; see ``TagChoices``.
     case spellings([String])
-    /// A person's e-mail address or its domain, in lower case. It matches in any case. An unverified one is absent, except for a Deny that names it.
+    /// A person's e-mail address or its domain, in lower case. Matching ignores case. An unverified address counts as
+    /// absent, except in a Deny that names it.
     case address(String, isVerified: Bool)
-    /// The request has a value, which was not kept. Any condition on it is met in a Deny, and none in an Allow.
+    /// The request had a value that was not retained. Any condition on it holds in a Deny and fails in an Allow.
     case unknown
 
-    /// Its text, unless the key may have several. Of a time, the seconds since 1970, which Date conditions read, too.
-    var single: String? {
+    /// The value as one string; nil for a multivalued key. A time becomes seconds since 1970, which Date conditions
+    /// also accept.
+    var singleValue: String? {
         switch self {
         case .text(let text): text
         case .address(let text, let isVerified): isVerified ? text : nil

@@ -1,12 +1,14 @@
-/// A network or a single address of `IpAddress` conditions (iam.md section 3.2).
+/// A CIDR block or a single address in an `IpAddress` condition (iam.md section 3.2).
 struct Network: Hashable, Sendable {
-    /// IPv4 addresses have their place among those of IPv6, `::ffff:0:0/96`, so that a caller is found however its socket writes it.
+    /// IPv4 addresses are stored in IPv4-mapped form (`::ffff:0:0/96`), so that a caller matches however its socket
+    /// reports the address.
     private let address: UInt128
     private let prefixBits: Int
     private static let mappedPrefixBits = 96
     private static let addressBits = 128
 
-    /// - Parameter text: An address, with or without `/` and a number of bits. An address alone is read without allocating.
+    /// - Parameter text: An address, optionally followed by `/` and a prefix length. A bare address is parsed without
+    ///   allocating.
     init?(_ text: String) {
         let bytes = text.utf8.span
         var (end, isV4) = (bytes.count, true)
@@ -15,11 +17,11 @@ struct Network: Hashable, Sendable {
             if bytes[position] == UInt8(ascii: ":") { isV4 = false }
         }
         let host = bytes.extracting(first: end)
-        guard let address = isV4 ? Self.v4(host).map({ 0xFFFF << 32 | UInt128($0) }) : Self.v6(host) else { return nil }
+        guard let address = isV4 ? Self.parseIPv4(host).map({ 0xFFFF << 32 | UInt128($0) }) : Self.parseIPv6(host) else { return nil }
         var prefixBits = Self.addressBits
         if end < bytes.count {
             let digits = text.utf8.dropFirst(end + 1)
-            guard digits.allSatisfy(ASCII.isDigit), let bits = Int(String(decoding: digits, as: UTF8.self)), bits <= Self.addressBits else {
+            guard digits.allSatisfy(PolicyASCII.isDigit), let bits = Int(String(decoding: digits, as: UTF8.self)), bits <= Self.addressBits else {
                 return nil
             }
             prefixBits = isV4 ? bits + Self.mappedPrefixBits : bits
@@ -29,16 +31,16 @@ struct Network: Hashable, Sendable {
         self.address = (address >> (Self.addressBits - prefixBits)) << (Self.addressBits - prefixBits)
     }
 
-    /// IPv6 networks hold no IPv4 address, not even `::/0` does.
+    /// Whether this is an IPv4 network. No IPv6 network contains IPv4 addresses, not even `::/0`.
     var isV4: Bool { prefixBits >= Self.mappedPrefixBits && address >> 32 == 0xFFFF }
 
-    /// How many bits of an address the network fixes, as counted in its own family.
-    var fixedBits: Int { isV4 ? prefixBits - Self.mappedPrefixBits : prefixBits }
+    /// The prefix length within the network's own address family.
+    var prefixLength: Int { isV4 ? prefixBits - Self.mappedPrefixBits : prefixBits }
 
     /// - Parameter other: A single address.
     func contains(_ other: Network) -> Bool { isV4 == other.isV4 && (address ^ other.address) >> (Self.addressBits - prefixBits) == 0 }
 
-    private static func v4(_ text: Span<UInt8>) -> UInt32? {
+    private static func parseIPv4(_ text: Span<UInt8>) -> UInt32? {
         var (address, byte, digits, dots): (UInt32, UInt32, Int, Int) = (0, 0, 0, 0)
         for position in 0..<text.count {
             if text[position] == UInt8(ascii: "."), digits > 0, dots < 3 {
@@ -46,8 +48,8 @@ struct Network: Hashable, Sendable {
                 (byte, digits, dots) = (0, 0, dots + 1)
                 continue
             }
-            // Some read a leading zero as the sign of an octal number.
-            guard ASCII.isDigit(text[position]), digits == 0 || byte > 0 else { return nil }
+            // Reject leading zeros, which some parsers read as octal.
+            guard PolicyASCII.isDigit(text[position]), digits == 0 || byte > 0 else { return nil }
             byte = byte * 10 + UInt32(text[position] - UInt8(ascii: "0"))
             digits += 1
             guard byte <= 0xFF else { return nil }
@@ -55,8 +57,8 @@ struct Network: Hashable, Sendable {
         return digits > 0 && dots == 3 ? address << 8 | byte : nil
     }
 
-    private static func v6(_ text: Span<UInt8>) -> UInt128? {
-        /// The groups so far; those before `::` once that has come.
+    private static func parseIPv6(_ text: Span<UInt8>) -> UInt128? {
+        /// `back` accumulates groups. At `::`, the groups so far move to `front`.
         var (front, back): ((bits: UInt128, count: Int)?, (bits: UInt128, count: Int)) = (nil, (0, 0))
         var position = 0
         while position < text.count {
@@ -69,7 +71,7 @@ struct Network: Hashable, Sendable {
             var end = position
             while end < text.count, text[end] != UInt8(ascii: ":") { end += 1 }
             if end == position { break }
-            if end == text.count, let tail = v4(text.extracting(position..<end)) {
+            if end == text.count, let tail = parseIPv4(text.extracting(position..<end)) {
                 back = (back.bits << 32 | UInt128(tail), back.count + 2)
             } else {
                 guard let group = hexadecimal(text.extracting(position..<end)) else { return nil }
@@ -86,9 +88,9 @@ struct Network: Hashable, Sendable {
         guard 1...4 ~= text.count else { return nil }
         var value: UInt16 = 0
         for position in 0..<text.count {
-            let byte = ASCII.lowerCased(text[position])
-            guard ASCII.isDigit(byte) || byte &- UInt8(ascii: "a") < 6 else { return nil }
-            value = value << 4 | UInt16(ASCII.isDigit(byte) ? byte - UInt8(ascii: "0") : byte - UInt8(ascii: "a") + 10)
+            let byte = PolicyASCII.lowerCased(text[position])
+            guard PolicyASCII.isDigit(byte) || byte &- UInt8(ascii: "a") < 6 else { return nil }
+            value = value << 4 | UInt16(PolicyASCII.isDigit(byte) ? byte - UInt8(ascii: "0") : byte - UInt8(ascii: "a") + 10)
         }
         return value
     }

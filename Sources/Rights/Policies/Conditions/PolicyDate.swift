@@ -1,8 +1,9 @@
 internal import Encodings
 
-/// Dates of conditions (iam.md section 3.2): `2026-12-23`, `2026-12-23T01:40:00Z`, that with a fraction or an offset, or seconds since 1970.
+/// Parses dates in conditions (iam.md section 3.2): `2026-12-23`, `2026-12-23T01:40:00Z` with an optional fraction or
+/// offset, or seconds since 1970.
 package enum PolicyDate {
-    /// - Returns: Milliseconds since 1970; nil for anything else.
+    /// - Returns: Milliseconds since 1970, or nil if the text is not a date.
     package static func milliseconds(_ text: String) -> Int64? {
         if text.utf8.count <= 15, let seconds = Int64(text) { return seconds * 1_000 }
         var reader = Reader(rest: text.utf8[...])
@@ -15,7 +16,7 @@ package enum PolicyDate {
         return midnight + time - offset
     }
 
-    /// Takes one field after the other.
+    /// Consumes the text one field at a time.
     private struct Reader {
         var rest: Substring.UTF8View
 
@@ -27,7 +28,7 @@ package enum PolicyDate {
 
         mutating func number(_ digits: Int) -> Int64? {
             let field = rest.prefix(digits)
-            guard field.count == digits, field.allSatisfy(ASCII.isDigit) else { return nil }
+            guard field.count == digits, field.allSatisfy(PolicyASCII.isDigit) else { return nil }
             rest.removeFirst(digits)
             return field.reduce(0) { $0 * 10 + Int64($1 - UInt8(ascii: "0")) }
         }
@@ -39,7 +40,7 @@ package enum PolicyDate {
             guard take(":") else { return milliseconds }
             guard let second = number(2), second < 60 else { return nil }
             guard take(".") else { return milliseconds + second * 1_000 }
-            let fraction = rest.prefix(while: ASCII.isDigit)
+            let fraction = rest.prefix(while: PolicyASCII.isDigit)
             guard !fraction.isEmpty else { return nil }
             rest.removeFirst(fraction.count)
             var thousandths: Int64 = 0

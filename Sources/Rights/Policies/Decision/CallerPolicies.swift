@@ -1,10 +1,11 @@
-/// All policies that come with a caller. Put together once for each key or session, and again when one of them changes.
+/// All policies that apply to a caller. Built once per key or session, and rebuilt when one of the policies changes.
 package struct CallerPolicies: Sendable {
-    /// Of the user and its groups, or of the role.
+    /// The policies of the user and its groups, or of the role.
     package var identity: PolicySet
-    /// One managed policy, which bounds what `identity` can grant.
+    /// One managed policy that caps what `identity` can grant.
     package var permissionsBoundary: PolicySet?
-    /// What the session was made with. A federated user who was given nothing has an empty set, and so hardly a right.
+    /// The session policies. A federated user created without any has an empty set, and therefore almost no
+    /// permissions.
     package var session: PolicySet?
 
     package init(identity: PolicySet, permissionsBoundary: PolicySet? = nil, session: PolicySet? = nil) {
@@ -13,54 +14,53 @@ package struct CallerPolicies: Sendable {
         self.session = session
     }
 
-    /// Of callers that no policy can hang on, such as the root of an account.
+    /// The empty set, for callers that cannot have policies, such as an account's root.
     package static let none = CallerPolicies(identity: PolicySet([]))
 
-    /// Decides as AWS does (iam.md section 4).
+    /// Evaluates a request as AWS does (iam.md section 4).
     ///
-    /// - Parameters:
-    ///   - resourcePolicy: That of the resource; for a role to be taken, its trust policy.
-    ///   - context: Asked for what policies name in conditions and variables, and for nothing else.
+    /// - Parameter resourcePolicy: The resource's policy, or the trust policy when a role is being assumed.
+    /// - Parameter context: Queried only for the keys that policies name in conditions and variables.
     package func decide(_ request: AccessRequest, resourcePolicy: Policy? = nil, context: RequestContext) -> Decision {
         decideForEachSpelling(request, resourcePolicy: resourcePolicy, context: context).decision
     }
 
-    /// - Parameter context: Gives no ``ContextValue/spellings(_:)``.
+    /// - Parameter context: Must not return ``ContextValue/spellings(_:)``.
     func decideOnce(_ request: AccessRequest, resourcePolicy: Policy?, _ steps: StepBudget, context: RequestContext) -> Decision {
         if request.action.isOpenToAll { return .allowed(by: .everybody) }
-        let testimony = self.testimony(on: request, resourcePolicy, steps) { steps.value(of: $0, in: context) }
+        let matches = self.policyMatches(on: request, resourcePolicy, steps) { steps.value(of: $0, in: context) }
         // A Deny may be among the statements that were not evaluated.
         guard !steps.isExhausted else { return .tooCostly }
-        if let denial = denial(testimony, resourcePolicy) { return .explicitlyDenied(by: denial) }
-        if let kind = testimony.lacking(for: request, isGated: resourcePolicy?.use.isGate == true) { return .implicitlyDenied(lacking: kind) }
-        return .allowed(by: grant(testimony, resourcePolicy))
+        if let denial = denial(matches, resourcePolicy) { return .explicitlyDenied(by: denial) }
+        if let kind = matches.missingAllow(for: request, isGated: resourcePolicy?.use.gatesIdentityPolicies == true) { return .implicitlyDenied(lacking: kind) }
+        return .allowed(by: grant(matches, resourcePolicy))
     }
 
-    private func testimony(on request: AccessRequest, _ resourcePolicy: Policy?, _ steps: StepBudget, _ context: RequestContext) -> Testimony {
-        Testimony(
-            identity: identity.findings(on: request, context, steps),
-            boundary: permissionsBoundary?.findings(on: request, context, steps),
-            session: session?.findings(on: request, context, steps),
-            resource: resourcePolicy?.findings(on: request, hasBoundary: permissionsBoundary != nil, context, steps) ?? Findings())
+    private func policyMatches(on request: AccessRequest, _ resourcePolicy: Policy?, _ steps: StepBudget, _ context: RequestContext) -> PolicyMatches {
+        PolicyMatches(
+            identity: identity.matchingStatements(on: request, context, steps),
+            boundary: permissionsBoundary?.matchingStatements(on: request, context, steps),
+            session: session?.matchingStatements(on: request, context, steps),
+            resource: resourcePolicy?.matchingStatements(on: request, hasBoundary: permissionsBoundary != nil, context, steps) ?? StatementMatches())
     }
 
-    /// A statement that denies, those of the caller's account first.
-    private func denial(_ testimony: Testimony, _ resourcePolicy: Policy?) -> StatementReference? {
-        if let place = testimony.identity.denial { return StatementReference(.identity, place, in: identity.policies) }
-        if let place = testimony.boundary?.denial, let permissionsBoundary {
+    /// Returns a matching Deny statement, preferring the caller's policies to the resource's.
+    private func denial(_ matches: PolicyMatches, _ resourcePolicy: Policy?) -> StatementReference? {
+        if let place = matches.identity.denial { return StatementReference(.identity, place, in: identity.policies) }
+        if let place = matches.boundary?.denial, let permissionsBoundary {
             return StatementReference(.permissionsBoundary, place, in: permissionsBoundary.policies)
         }
-        if let place = testimony.session?.denial, let session { return StatementReference(.session, place, in: session.policies) }
-        if let place = testimony.resource.denial, let resourcePolicy { return StatementReference(.resource, place, in: [resourcePolicy]) }
+        if let place = matches.session?.denial, let session { return StatementReference(.session, place, in: session.policies) }
+        if let place = matches.resource.denial, let resourcePolicy { return StatementReference(.resource, place, in: [resourcePolicy]) }
         return nil
     }
 
-    /// What allows a request that lacks nothing.
-    private func grant(_ testimony: Testimony, _ resourcePolicy: Policy?) -> Decision.Grant {
-        if let place = testimony.identity.grant?.place, !testimony.isCallerLimited {
+    /// Returns the grant to report for a request that has every Allow that it needs.
+    private func grant(_ matches: PolicyMatches, _ resourcePolicy: Policy?) -> Decision.Grant {
+        if let place = matches.identity.grant?.place, !matches.isCallerLimited {
             return .statement(StatementReference(.identity, place, in: identity.policies))
         }
-        if let place = testimony.resource.grant?.place, let resourcePolicy {
+        if let place = matches.resource.grant?.place, let resourcePolicy {
             return .statement(StatementReference(.resource, place, in: [resourcePolicy]))
         }
         return .root

@@ -2,20 +2,19 @@ extension Decision {
     package static let tooCostlyReason =
         "evaluating the policies for this request takes more than \(StepBudget.decisionMax) steps. Use fewer wildcards or shorter values."
 
-    /// AWS's sentence for a refusal (iam.md section 4.1).
+    /// Builds AWS's access-denied message (iam.md section 4.1).
     ///
-    /// - Parameters:
-    ///   - caller: The ARN that GetCallerIdentity says.
-    ///   - resource: As the caller wrote it; nil for actions that concern none.
-    /// - Returns: Nil when the request is allowed.
+    /// - Parameter caller: The caller's ARN, as GetCallerIdentity reports it.
+    /// - Parameter resource: The resource as the caller wrote it; nil for actions without a resource.
+    /// - Returns: Nil if the request is allowed.
     package func refusal(of action: Action, to caller: String, on resource: String?) -> String? {
         let reason: String
         switch self {
         case .allowed: return nil
-        case .implicitlyDenied(let kind): reason = "because no \(kind.words) allows the \(action.name) action"
+        case .implicitlyDenied(let kind): reason = "because no \(kind.displayName) allows the \(action.name) action"
         case .explicitlyDenied(let statement):
             let article = statement.kind == .identity ? "an" : "a"
-            reason = "with an explicit deny in \(article) \(statement.kind.words)" + (statement.policyARN.map { ": \($0)" } ?? "")
+            reason = "with an explicit deny in \(article) \(statement.kind.displayName)" + (statement.policyARN.map { ": \($0)" } ?? "")
         case .tooCostly: reason = "because \(Self.tooCostlyReason)"
         }
         return "User: \(caller) is not authorized to perform: \(action.name)" + (resource.map { " on resource: \($0)" } ?? "") + " " + reason
@@ -23,7 +22,7 @@ extension Decision {
 }
 
 extension PolicyKind {
-    fileprivate var words: String {
+    fileprivate var displayName: String {
         switch self {
         case .identity: "identity-based policy"
         case .permissionsBoundary: "permissions boundary"

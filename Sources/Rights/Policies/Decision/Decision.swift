@@ -1,28 +1,29 @@
-/// Where policies stand.
+/// The role that a policy plays in an evaluation.
 package enum PolicyKind: Sendable {
-    /// On the caller: a user and its groups, or a role.
+    /// Attached to the caller: a user and its groups, or a role.
     case identity
     case permissionsBoundary
     case session
-    /// On what the request is about.
+    /// Attached to the request's resource.
     case resource
 }
 
-/// Whether a caller may do something, and what decided (iam.md section 4).
+/// The result of authorizing a request, and the reason for it (iam.md section 4).
 package enum Decision: Hashable, Sendable {
     case allowed(by: Grant)
-    /// Nothing forbids it, but policies of this kind would have to allow it.
+    /// No Deny applies, but a policy of this kind would have to allow the request.
     case implicitlyDenied(lacking: PolicyKind)
     case explicitlyDenied(by: StatementReference)
-    /// Denied, because deciding takes more than ``StepBudget/decisionMax`` steps. As with an explicit deny, no grant may overrule it.
+    /// Denied because evaluation takes more than ``StepBudget/decisionMax`` steps. As with an explicit deny, no grant
+    /// can override it.
     case tooCostly
 
     package enum Grant: Hashable, Sendable {
-        /// Where two accounts had to agree, that of the caller's.
+        /// The allowing statement. For cross-account access, this is the one in the caller's account.
         case statement(StatementReference)
         /// The caller is the root of the account, and no policy had to allow it.
         case root
-        /// Everybody may do it.
+        /// The action requires no permission.
         case everybody
     }
 
@@ -42,24 +43,24 @@ package enum Decision: Hashable, Sendable {
     }
 }
 
-/// A statement, and where to find it.
+/// Identifies a statement and the policy that contains it.
 package struct StatementReference: Hashable, Sendable {
     package let kind: PolicyKind
-    package let place: StatementPlace
+    package let position: StatementPosition
     package let sid: String?
-    /// Of the managed policy that the statement stands in.
+    /// The ARN of the managed policy that contains the statement, if any.
     package let policyARN: String?
 
-    init(_ kind: PolicyKind, _ place: StatementPlace, in policies: [Policy]) {
+    init(_ kind: PolicyKind, _ position: StatementPosition, in policies: [Policy]) {
         self.kind = kind
-        self.place = place
-        sid = policies[place.policy].statements[place.statement].sid
-        policyARN = policies[place.policy].arn
+        self.position = position
+        sid = policies[position.policy].statements[position.statement].sid
+        policyARN = policies[position.policy].arn
     }
 }
 
-/// Where a statement stands: the policy in its set, and the statement in the policy, both counted from 0.
-package struct StatementPlace: Hashable, Sendable {
+/// The 0-based index of a policy in its set, and of a statement in that policy.
+package struct StatementPosition: Hashable, Sendable {
     package let policy: Int
     package let statement: Int
 }

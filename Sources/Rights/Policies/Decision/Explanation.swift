@@ -1,43 +1,43 @@
-/// A decision, and what each statement had to do with it.
+/// A decision, together with how each statement relates to the request.
 package struct Explanation: Sendable {
-    /// One statement, and whether it has a say in the request.
+    /// One statement, and whether it applies to the request.
     package struct Statement: Sendable {
         package let reference: StatementReference
         package let isAllow: Bool
         package let applicability: Applicability
-        /// Operator and key of the condition that is not met, as they are written.
+        /// The operator and key of the failed condition, as written in the policy.
         package let failedCondition: String?
         fileprivate let actions: [Pattern]
         fileprivate let conditions: [Condition]
 
-        /// The keys of its conditions, as they are written.
+        /// The statement's condition keys, as written in the policy.
         package var conditionKeys: [String] { conditions.map { String($0.text.drop { $0 != " " }.dropFirst()) } }
 
-        /// What its `Action` or `NotAction` has, in lower case, that means none of `known`.
-        package func actions(beside known: [Action]) -> [String] {
-            actions.filter { pattern in !known.contains { pattern.matches($0.folded.span, { _ in nil }, StepBudget()) } }.map(\.text)
+        /// The entries of `Action` or `NotAction`, in lower case, that match none of `known`.
+        package func actions(notMatching known: [Action]) -> [String] {
+            actions.filter { pattern in !known.contains { pattern.matches($0.lowercasedName.span, { _ in nil }, StepBudget()) } }.map(\.text)
         }
     }
 
     package let decision: Decision
-    /// Those of the caller's policies first, then those of the resource's.
+    /// The statements of the caller's policies, followed by those of the resource policy.
     package let statements: [Statement]
 }
 
 extension CallerPolicies {
-    /// Decides, and tells of every statement whether it applies. Slow: it looks at all of them.
+    /// Evaluates a request and reports for every statement whether it applies. Slow, since it visits all statements.
     ///
-    /// - Parameters: As for ``decide(_:resourcePolicy:context:)``. The decision has a budget of its own; `steps` is for the statements, of which
-    ///   nothing true is told once it is exhausted.
+    /// The parameters are as for ``decide(_:resourcePolicy:context:)``. The decision has its own budget. `steps` limits
+    /// only the per-statement results, which are unreliable once it is exhausted.
     package func explain(
         _ request: AccessRequest, resourcePolicy: Policy? = nil, steps: StepBudget = StepBudget(40 * StepBudget.decisionMax), context: RequestContext
     ) -> Explanation {
         let (decision, choices) = decideForEachSpelling(request, resourcePolicy: resourcePolicy, context: context)
         var statements: [Explanation.Statement] = []
-        for (kind, policies) in places(resourcePolicy) {
+        for (kind, policies) in policiesByKind(resourcePolicy) {
             for (policyNumber, policy) in policies.enumerated() {
                 for (number, statement) in policy.statements.enumerated() {
-                    // Only policies of resources have principals, for which the boundary counts.
+                    // The boundary matters only for principals, which only resource policies have.
                     let applicability = statement.applicability(
                         to: request, hasBoundary: permissionsBoundary != nil, { choices.value($0, steps.value(of: $0, in: context)) }, steps)
                     steps.take(32)
@@ -45,7 +45,7 @@ extension CallerPolicies {
                         if case .failedCondition(let position) = applicability { statement.conditions[position].text } else { nil as String? }
                     statements.append(
                         Explanation.Statement(
-                            reference: StatementReference(kind, StatementPlace(policy: policyNumber, statement: number), in: policies),
+                            reference: StatementReference(kind, StatementPosition(policy: policyNumber, statement: number), in: policies),
                             isAllow: statement.isAllow, applicability: applicability, failedCondition: condition,
                             actions: statement.actions.entries, conditions: statement.conditions))
                 }
@@ -54,7 +54,7 @@ extension CallerPolicies {
         return Explanation(decision: decision, statements: statements)
     }
 
-    func places(_ resourcePolicy: Policy?) -> [(PolicyKind, [Policy])] {
+    func policiesByKind(_ resourcePolicy: Policy?) -> [(PolicyKind, [Policy])] {
         [
             (.identity, identity.policies), (.permissionsBoundary, permissionsBoundary?.policies ?? []), (.session, session?.policies ?? []),
             (.resource, resourcePolicy.map { [$0] } ?? []),

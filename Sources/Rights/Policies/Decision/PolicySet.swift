@@ -1,6 +1,7 @@
-/// The policies that stand in one place, such as all that hang on a user and its groups. Made when they change, asked at every request.
+/// An indexed set of policies of one kind, such as all those of a user and its groups. Built when they change, and
+/// queried on every request.
 ///
-/// A class, so that handing it on copies one reference.
+/// A class, so that passing it on copies one reference.
 package final class PolicySet: Sendable {
     package let policies: [Policy]
     private let index: StatementIndex
@@ -10,10 +11,10 @@ package final class PolicySet: Sendable {
         index = StatementIndex(policies)
     }
 
-    func findings(on request: AccessRequest, _ context: RequestContext, _ steps: StepBudget) -> Findings {
-        var findings = Findings()
-        index.forEach(concerning: request) { place in
-            findings.weigh(policies[place.policy].statements[place.statement], at: place, request, hasBoundary: false, context, steps)
+    func matchingStatements(on request: AccessRequest, _ context: RequestContext, _ steps: StepBudget) -> StatementMatches {
+        var findings = StatementMatches()
+        index.forEach(candidateFor: request) { place in
+            findings.evaluate(policies[place.policy].statements[place.statement], at: place, request, hasBoundary: false, context, steps)
             return findings.denial == nil && !steps.isExhausted
         }
         return findings
@@ -21,28 +22,28 @@ package final class PolicySet: Sendable {
 }
 
 extension Policy {
-    /// What the policy of a resource says. It is one document, so there is little to look for.
-    func findings(on request: AccessRequest, hasBoundary: Bool, _ context: RequestContext, _ steps: StepBudget) -> Findings {
-        var findings = Findings()
+    /// Evaluates a resource policy. It is a single document, so a linear scan suffices.
+    func matchingStatements(on request: AccessRequest, hasBoundary: Bool, _ context: RequestContext, _ steps: StepBudget) -> StatementMatches {
+        var findings = StatementMatches()
         for number in statements.indices {
-            findings.weigh(statements[number], at: StatementPlace(policy: 0, statement: number), request, hasBoundary: hasBoundary, context, steps)
+            findings.evaluate(statements[number], at: StatementPosition(policy: 0, statement: number), request, hasBoundary: hasBoundary, context, steps)
             if findings.denial != nil { break }
         }
         return findings
     }
 }
 
-/// What the policies in one place say about a request.
-struct Findings {
-    /// A statement that denies it.
-    private(set) var denial: StatementPlace?
-    /// The statement that allows it and means the caller most closely.
-    private(set) var grant: (place: StatementPlace, match: PrincipalMatch)?
+/// The decisive statements that the policies of one kind have for a request.
+struct StatementMatches {
+    /// A statement that denies the request.
+    private(set) var denial: StatementPosition?
+    /// The Allow statement whose principal matches the caller most specifically.
+    private(set) var grant: (place: StatementPosition, match: PrincipalMatch)?
 
-    mutating func weigh(
-        _ statement: Statement, at place: StatementPlace, _ request: AccessRequest, hasBoundary: Bool, _ context: RequestContext, _ steps: StepBudget
+    mutating func evaluate(
+        _ statement: Statement, at place: StatementPosition, _ request: AccessRequest, hasBoundary: Bool, _ context: RequestContext, _ steps: StepBudget
     ) {
-        // Nothing can outdo a grant to the caller.
+        // No grant is more specific than one to the caller itself.
         if statement.isAllow, grant?.match == .caller { return }
         guard case .applies(let match) = statement.applicability(to: request, hasBoundary: hasBoundary, context, steps) else { return }
         if !statement.isAllow {

@@ -1,21 +1,21 @@
-/// Texts in order, among which one search finds all that another text begins with.
+/// A sorted table of byte strings, in which one binary search finds all entries that are prefixes of a given string.
 ///
-/// They lie side by side in one array, so that a search touches little memory.
+/// The strings are stored contiguously, so that a search touches little memory.
 struct PrefixTable: Sendable {
     private struct Entry: Sendable {
         let start: Int32
         let end: Int32
-        /// The longest other text of the section that this one begins with.
+        /// The longest other entry in the section that is a prefix of this one.
         let parent: Int32?
     }
 
     private var bytes: [UInt8] = []
     private var entries: [Entry] = []
 
-    /// Adds a section: its texts are looked for apart from all others.
+    /// Adds a section, which is searched independently of all others.
     ///
-    /// - Parameter texts: Without repetition, in the order of their bytes.
-    /// - Returns: The numbers that the texts have from now on.
+    /// - Parameter texts: Unique, and sorted by bytes.
+    /// - Returns: The indices assigned to the texts.
     mutating func append(_ texts: [[UInt8]]) -> Range<Int> {
         let first = entries.count
         var parents: [Int] = []
@@ -28,22 +28,23 @@ struct PrefixTable: Sendable {
         return first..<entries.count
     }
 
-    /// The number of the longest text in `section` that `text` begins with.
+    /// Returns the index of the longest entry in `section` that is a prefix of `text`.
     func longestPrefix(of text: Span<UInt8>, in section: Range<Int>) -> Int? {
         let bytes = bytes.span
-        // The first that sorts behind `text`.
+        // Find the first entry that sorts after `text`.
         var (low, high) = (section.lowerBound, section.upperBound)
         while low < high {
             let middle = (low + high) / 2
             if text.isOrdered(before: bytes.extracting(range(middle))) { high = middle } else { low = middle + 1 }
         }
-        // All that `text` begins with are the one in front of that, or among its parents.
+        // Every prefix of `text` is either the preceding entry or one of its ancestors.
         var candidate = low > section.lowerBound ? low - 1 : nil
         while let number = candidate, !text.begins(with: bytes.extracting(range(number))) { candidate = nextShorter(than: number) }
         return candidate
     }
 
-    /// The next shorter text that begins text number `number`, and so whatever that one begins.
+    /// Returns the longest entry that is a proper prefix of entry `number`, and hence of any string that starts with
+    /// that entry.
     func nextShorter(than number: Int) -> Int? { entries[number].parent.map { Int($0) } }
 
     private func range(_ number: Int) -> Range<Int> { Int(entries[number].start)..<Int(entries[number].end) }

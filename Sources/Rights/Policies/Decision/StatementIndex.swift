@@ -1,33 +1,34 @@
-/// Finds the statements of many policies that can concern a request at all: by what their actions begin with before the first wildcard, then by
-/// what their resources begin with.
+/// Finds the statements of many policies that may apply to a request. Indexed by each action's literal prefix (the part
+/// before the first wildcard), then by each resource's.
 struct StatementIndex: Sendable {
-    /// Statements with more pairs of action and resource count as concerning every resource, so that the index stays small.
+    /// A statement with more action-resource pairs than this is indexed as matching every resource, to keep the index
+    /// small.
     private static let pairsPerStatementMax = 256
-    /// So do those that come when there are as many pairs.
+    /// Limit on the total number of pairs. Statements that would exceed it are also indexed as matching every resource.
     private static let pairsMax = 16_384
 
     private var actions = PrefixTable()
     private var resources = PrefixTable()
-    /// For each text of `actions`: its section in `resources`.
+    /// For each entry of `actions`, its section in `resources`.
     private var sections: [Range<Int>] = []
-    /// For each text of `resources`: its part of `places`.
-    private var placeRanges: [Range<Int>] = []
-    private var places: [StatementPlace] = []
+    /// For each entry of `resources`, its range in `positions`.
+    private var positionRanges: [Range<Int>] = []
+    private var positions: [StatementPosition] = []
 
     init(_ policies: [Policy]) {
-        var groups: [[UInt8]: [[UInt8]: [StatementPlace]]] = [:]
-        // Many policies repeat the same few denials: one of each is enough.
-        var known: Set<Statement> = []
+        var groups: [[UInt8]: [[UInt8]: [StatementPosition]]] = [:]
+        // Many policies repeat the same few Deny statements, so index each distinct statement once.
+        var seen: Set<Statement> = []
         var pairsLeft = Self.pairsMax
         for (policyNumber, policy) in policies.enumerated() {
-            for (number, statement) in policy.statements.enumerated() where known.insert(statement).inserted {
-                let place = StatementPlace(policy: policyNumber, statement: number)
-                let actions = statement.actionBeginnings
-                var resources = statement.resourceBeginnings
+            for (number, statement) in policy.statements.enumerated() where seen.insert(statement).inserted {
+                let position = StatementPosition(policy: policyNumber, statement: number)
+                let actions = statement.actionPrefixes
+                var resources = statement.resourcePrefixes
                 if actions.count * resources.count > min(Self.pairsPerStatementMax, pairsLeft) { resources = [[]] }
                 pairsLeft -= min(pairsLeft, actions.count * resources.count)
                 for action in actions {
-                    for resource in resources { groups[action, default: [:]][resource, default: []].append(place) }
+                    for resource in resources { groups[action, default: [:]][resource, default: []].append(position) }
                 }
             }
         }
@@ -37,24 +38,24 @@ struct StatementIndex: Sendable {
             let inOrder = group.sorted { $0.key.lexicographicallyPrecedes($1.key) }
             sections.append(resources.append(inOrder.map(\.key)))
             for (_, found) in inOrder {
-                placeRanges.append(places.count..<places.count + found.count)
-                places += found
+                positionRanges.append(positions.count..<positions.count + found.count)
+                positions += found
             }
         }
     }
 
-    /// Calls `body` with each statement that may apply; with some of them more than once. Those that name most of the action and the resource
-    /// come first.
+    /// Calls `body` with each statement that may apply, possibly more than once. Statements with the longest action and
+    /// resource prefixes come first.
     ///
-    /// - Parameter body: Returns whether to go on.
-    func forEach(concerning request: AccessRequest, _ body: (StatementPlace) -> Bool) {
-        let resource = request.resource.text.utf8.span.extracting(request.resource.headCount...)
-        var action = actions.longestPrefix(of: request.action.folded.span, in: sections.indices)
+    /// - Parameter body: Returns whether to continue.
+    func forEach(candidateFor request: AccessRequest, _ body: (StatementPosition) -> Bool) {
+        let resource = request.resource.text.utf8.span.extracting(request.resource.headByteCount...)
+        var action = actions.longestPrefix(of: request.action.lowercasedName.span, in: sections.indices)
         while let actionNumber = action {
             var group = resources.longestPrefix(of: resource, in: sections[actionNumber])
             while let number = group {
-                for position in placeRanges[number] {
-                    guard body(places[position]) else { return }
+                for position in positionRanges[number] {
+                    guard body(positions[position]) else { return }
                 }
                 group = resources.nextShorter(than: number)
             }
@@ -64,9 +65,9 @@ struct StatementIndex: Sendable {
 }
 
 extension Statement {
-    fileprivate var actionBeginnings: Set<[UInt8]> {
+    fileprivate var actionPrefixes: Set<[UInt8]> {
         actions.isInverted ? [[]] : Set(actions.entries.map { Array($0.bytes[..<$0.literalCount]) })
     }
 
-    fileprivate var resourceBeginnings: Set<[UInt8]> { resources.isInverted ? [[]] : Set(resources.entries.map { Array($0.literal) }) }
+    fileprivate var resourcePrefixes: Set<[UInt8]> { resources.isInverted ? [[]] : Set(resources.entries.map { Array($0.literalPrefix) }) }
 }

@@ -1,32 +1,33 @@
-/// How much work is left for a decision. A step is about as much work as comparing eight bytes.
+/// The remaining work allowed for a decision. A step is roughly the cost of comparing eight bytes.
 ///
-/// Policies and requests each have limits, but a decision costs their product. Steps are counted, not timed, so that every node gives the same
-/// answer. Once the budget is exhausted every comparison fails at once, and the result means nothing. For one thread.
+/// Policies and requests are each limited in size, but a decision costs their product. Steps are counted rather than
+/// timed, so that every node reaches the same result. Once the budget is exhausted, every comparison fails immediately
+/// and the result is meaningless. Not thread-safe.
 package final class StepBudget {
-    /// Of one decision: a few milliseconds. Usual policies need some hundred steps.
+    /// The budget for one decision, worth a few milliseconds. Typical policies need a few hundred steps.
     package static let decisionMax = 250_000
-    /// Tags are searched one by one, without regard to case.
-    private static let perTagLookup = 500
+    /// The cost of a tag lookup, which is a case-insensitive linear search.
+    private static let tagLookupCost = 500
 
-    // No check of exclusive access at run time: it is only ever read or replaced whole.
-    @exclusivity(unchecked) private var left: Int
+    // Skips runtime exclusivity checks, which is safe because the value is only ever read or replaced whole.
+    @exclusivity(unchecked) private var remaining: Int
 
-    package init(_ count: Int = decisionMax) { left = count }
+    package init(_ count: Int = decisionMax) { remaining = count }
 
-    package var isExhausted: Bool { left < 0 }
+    package var isExhausted: Bool { remaining < 0 }
 
-    /// - Returns: Whether there were that many steps left.
+    /// - Returns: Whether enough steps were left.
     @discardableResult
     package func take(_ count: Int) -> Bool {
-        left -= count
-        return left >= 0
+        remaining -= count
+        return remaining >= 0
     }
 
-    /// Looks a key up, and counts that.
+    /// Looks up a key and charges the cost to the budget.
     func value(of key: ConditionKey, in context: RequestContext) -> ContextValue? {
         let cost =
             switch key {
-            case .requestTag, .resourceTag: Self.perTagLookup
+            case .requestTag, .resourceTag: Self.tagLookupCost
             case .known, .principalTag, .other: 16
             }
         guard take(cost) else { return nil }

@@ -1,17 +1,18 @@
-/// Which value counts, in one decision, for each tag key that is there in several spellings.
+/// The value chosen, in one evaluation, for each tag key that exists in several spellings.
 ///
-/// Secrets and KMS keys can have the tags `team` and `TEAM` at once, and so can a request, but to a policy both are one key. So the values
-/// are tried one after the other. Each value of a request's tag must be allowed. Of a resource's tag the oldest value must be allowed, and no
-/// other may be forbidden: who adds a second spelling gains no right, hides no tag from a Deny, and takes no Allow away from others.
+/// Secrets, KMS keys and requests can carry both `team` and `TEAM`, but policies treat those as one key, so each value
+/// is tried in turn. For a request tag, every value must be allowed. For a resource tag, the oldest value must be
+/// allowed and no other may be forbidden. Adding a second spelling thus cannot gain a permission, hide a tag from a
+/// Deny, or take an Allow away from others.
 struct TagChoices {
-    /// Most combinations of values that are tried. A request with more is refused.
+    /// Maximum number of value combinations to try. A request with more is denied.
     static let countMax = 16
 
     fileprivate var chosen: [ConditionKey: String] = [:]
-    /// The tags of the resource for which another value than the oldest is chosen.
-    fileprivate var newer: Set<ConditionKey> = []
+    /// The resource tags for which a value other than the oldest is chosen.
+    fileprivate var keysWithNewerValue: Set<ConditionKey> = []
 
-    /// What a policy sees where the request has `found`: the first spelling, unless another one is chosen.
+    /// Resolves the request's value `found` to what a policy sees: the chosen spelling, or by default the first.
     func value(_ key: ConditionKey, _ found: ContextValue?) -> ContextValue? {
         guard case .spellings(let values)? = found else { return found }
         return (chosen[key] ?? values.first).map { .text($0) }
@@ -19,9 +20,9 @@ struct TagChoices {
 }
 
 extension CallerPolicies {
-    /// One decision, unless a policy asks for a tag that has several spellings.
+    /// Evaluates once, or once per combination if a policy tests a tag that has several spellings.
     ///
-    /// - Returns: The first refusal, or else the first decision, and the values that led to it.
+    /// - Returns: The first denial, or else the first decision, with the tag values that produced it.
     func decideForEachSpelling(
         _ request: AccessRequest, resourcePolicy: Policy?, context: RequestContext
     ) -> (decision: Decision, choices: TagChoices) {
@@ -36,7 +37,7 @@ extension CallerPolicies {
                     for value in values.dropFirst().prefix(TagChoices.countMax) {
                         var other = choices
                         other.chosen[key] = value
-                        if case .resourceTag = key { other.newer.insert(key) }
+                        if case .resourceTag = key { other.keysWithNewerValue.insert(key) }
                         untried.append(other)
                     }
                     choices.chosen[key] = values.first
@@ -45,26 +46,28 @@ extension CallerPolicies {
             }
             switch decision {
             case .allowed: if allowed == nil { allowed = (decision, choices) }
-            case .implicitlyDenied where !choices.newer.isEmpty:
-                // An Allow with `StringNotEquals` forbids a value, too: the request is allowed without the tag, and not with it.
-                let without = decideOnce(request, resourcePolicy: resourcePolicy, steps) { key in
-                    choices.newer.contains(key) ? nil : choices.value(key, context(key))
+            case .implicitlyDenied where !choices.keysWithNewerValue.isEmpty:
+                // An Allow with `StringNotEquals` also forbids a value. Detect that by checking whether the request is
+                // allowed without the tag.
+                let decisionWithoutTag = decideOnce(request, resourcePolicy: resourcePolicy, steps) { key in
+                    choices.keysWithNewerValue.contains(key) ? nil : choices.value(key, context(key))
                 }
-                if without.isAllowed { return (decision, choices) }
-                if without == .tooCostly { return (without, choices) }
+                if decisionWithoutTag.isAllowed { return (decision, choices) }
+                if decisionWithoutTag == .tooCostly { return (decisionWithoutTag, choices) }
             case .implicitlyDenied, .explicitlyDenied, .tooCostly: return (decision, choices)
             }
             guard let next = untried.popLast() else { return allowed ?? (decision, choices) }
             choices = next
         }
-        // A Deny may meet one of the combinations that were not tried.
+        // A Deny might match one of the untried combinations.
         return (.tooCostly, choices)
     }
 }
 
 extension ContextValue {
-    /// - Parameter values: Of all tags whose key is the one asked for, in whatever case.
-    /// - Returns: Nil if there is none.
+    /// Fails if there are no values.
+    ///
+    /// - Parameter values: The values of all tags whose key matches the requested one, ignoring case.
     package init?(tagValues values: [String]) {
         guard let first = values.first else { return nil }
         self = values.count == 1 ? .text(first) : .spellings(values)

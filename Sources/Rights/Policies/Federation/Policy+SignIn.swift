@@ -1,14 +1,14 @@
 extension Policy {
-    /// A trust policy as it applies to people who sign in; nil if it admits none.
+    /// The trust policy as it applies to people who sign in; nil if it allows none.
     ///
-    /// Every Deny counts, but an Allow only if it requires `conclave:SignIn`. So enabling sign-in opens no role that was meant for the provider's
-    /// machines. The statements keep their places.
+    /// Every Deny applies, but an Allow applies only if it requires `conclave:SignIn`. Enabling sign-in therefore opens
+    /// no role that was meant for the provider's machine identities. Statements keep their positions.
     package var forSignIn: Policy? {
         guard statements.contains(where: { $0.isAllow && $0.isForSignIn }) else { return nil }
         let statements = statements.map { statement in
             guard statement.isAllow, !statement.isForSignIn else { return statement }
             return Statement(
-                sid: statement.sid, isAllow: true, principals: Selection(entries: [], isInverted: false), actions: statement.actions,
+                sid: statement.sid, isAllow: true, principals: InvertibleList(entries: [], isInverted: false), actions: statement.actions,
                 resources: statement.resources, conditions: statement.conditions)
         }
         return Policy(statements, for: use)
@@ -16,6 +16,6 @@ extension Policy {
 }
 
 extension Statement {
-    /// Whether it applies only to requests that have the key `conclave:SignIn`.
+    /// Whether the statement applies only to requests that have the key `conclave:SignIn`.
     var isForSignIn: Bool { conditions.contains { $0.key == .known(.signIn) && $0.requiresKey } }
 }

@@ -1,21 +1,23 @@
-/// An issuer from which anybody can get a token. Trusting it says nothing about who calls, so a trust policy must ask for the token's owner.
+/// An issuer from which anyone can get a token. Trusting it does not identify the caller, so a trust policy must also
+/// restrict the token's owner.
 struct PublicIssuer: Sendable {
-    /// Where a claim has the owner, and so where a pattern may have wildcards.
-    enum Owner: Sendable {
-        /// All of the claim.
+    /// The part of a claim that identifies the owner, and that a pattern must therefore not cover with wildcards.
+    enum OwnerLocation: Sendable {
+        /// The whole claim.
         case whole
-        /// Before the first slash: `acme/app`.
+        /// The part before the first slash: `acme/app`.
         case firstSegment
-        /// Behind a label: `repo:acme/app:ref:main`, `organization:acme:project:web`.
+        /// The part after a label: `repo:acme/app:ref:main`, `organization:acme:project:web`.
         case afterLabel
-        /// The domain of an address.
+        /// The domain of an e-mail address.
         case domain
-        /// All of the claim, if it is a number: Google's audience is then a service account, and else an application that anybody signs in to.
+        /// The whole claim, if it is numeric. A numeric Google audience is a service account; any other is an
+        /// application that anyone can sign in to.
         case number
     }
 
-    /// The claims that name an owner. Refusals recommend the first two.
-    let claims: KeyValuePairs<String, Owner>
+    /// The claims that identify an owner. Error messages recommend the first two.
+    let claims: KeyValuePairs<String, OwnerLocation>
 
     private static let all: [String: PublicIssuer] = [
         "token.actions.githubusercontent.com": PublicIssuer(claims: [
@@ -30,30 +32,31 @@ struct PublicIssuer: Sendable {
         "app.terraform.io": PublicIssuer(claims: ["sub": .afterLabel, "terraform_organization_id": .whole, "terraform_organization_name": .whole]),
     ]
 
-    /// What sign-in has verified. The claims of the same names in a token may be anything.
-    fileprivate static let claimsOfPeople: KeyValuePairs<String, Owner> = ["email": .domain, "domain": .whole, "groups": .firstSegment]
+    /// The claims that sign-in has verified. In an ordinary token, claims with these names are not trustworthy.
+    fileprivate static let signInClaims: KeyValuePairs<String, OwnerLocation> = ["email": .domain, "domain": .whole, "groups": .firstSegment]
 
     static func named(_ issuer: Issuer) -> PublicIssuer? { all[issuer.name.lowercased()] }
 }
 
 extension Statement {
-    /// Whether only tokens, or people, of the owners that it names meet its conditions. Never for an issuer that is not public.
-    func namesOwner(at issuer: Issuer) -> Bool {
-        conditions.contains { $0.namesOwner(at: issuer) || isForSignIn && $0.namesOwner(at: issuer, by: PublicIssuer.claimsOfPeople) }
+    /// Whether the conditions admit only tokens, or signed-in people, of specific owners. Always false for a non-public
+    /// issuer.
+    func restrictsOwner(at issuer: Issuer) -> Bool {
+        conditions.contains { $0.restrictsOwner(at: issuer) || isForSignIn && $0.restrictsOwner(at: issuer, by: PublicIssuer.signInClaims) }
     }
 }
 
 extension Condition {
-    /// Whether a request that lacks the key fails it.
+    /// Whether the condition fails for a request without the key.
     var requiresKey: Bool { !isMet({ _ in nil }, StepBudget()) }
 
-    /// Whether only tokens of the owners that it names meet it. Never for an issuer that is not public.
-    func namesOwner(at issuer: Issuer, by claims: KeyValuePairs<String, PublicIssuer.Owner>? = nil) -> Bool {
-        guard requiresKey, !comparison.isNegated, let claim = issuer.claim(askedBy: key),
+    /// Whether the condition admits only tokens of specific owners. Always false for a non-public issuer.
+    func restrictsOwner(at issuer: Issuer, by claims: KeyValuePairs<String, PublicIssuer.OwnerLocation>? = nil) -> Bool {
+        guard requiresKey, !comparison.isNegated, let claim = issuer.claim(referencedBy: key),
             let known = PublicIssuer.named(issuer), let owner = (claims ?? known.claims).first(where: { $0.key == claim })?.value
         else { return false }
         switch values {
-        case .texts(let patterns), .textsIgnoringCase(let patterns): return patterns.allSatisfy { $0.fixes(owner) }
+        case .texts(let patterns), .textsIgnoringCase(let patterns): return patterns.allSatisfy { $0.pinsOwner(owner) }
         case .numbers(_, .equal): return true
         case .numbers, .arns, .dates, .bools, .binaries, .networks, .absence, .unreadable: return false
         }
@@ -61,23 +64,23 @@ extension Condition {
 }
 
 extension Pattern {
-    /// Whether all texts that match have the same owner. `repo:acme*` does not: anybody can register `acme-fans`.
-    fileprivate func fixes(_ owner: PublicIssuer.Owner) -> Bool {
+    /// Whether all matching texts have the same owner. False for `repo:acme*`, since anyone can register `acme-fans`.
+    fileprivate func pinsOwner(_ owner: PublicIssuer.OwnerLocation) -> Bool {
         let isLiteral = !hasWildcards && !hasVariables
         let literal = bytes[..<literalCount]
         switch owner {
         case .whole: return isLiteral
-        case .number: return isLiteral && bytes.allSatisfy(ASCII.isDigit)
+        case .number: return isLiteral && bytes.allSatisfy(PolicyASCII.isDigit)
         case .firstSegment: return isLiteral || literal.dropFirst().contains(UInt8(ascii: "/"))
         case .afterLabel:
             let name = literal.drop { $0 != UInt8(ascii: ":") }.dropFirst()
-            // GitHub may write the owner's id behind its name: `repo:acme@42/app`.
+            // GitHub may append the owner's ID to its name: `repo:acme@42/app`.
             return isLiteral || name.dropFirst().contains { "/:@".utf8.contains($0) }
         case .domain:
-            guard !hasVariables, let sign = bytes.lastIndex(of: UInt8(ascii: "@")) else { return isLiteral }
-            let domain = String(decoding: bytes[sign...], as: UTF8.self).lowercased()
+            guard !hasVariables, let atIndex = bytes.lastIndex(of: UInt8(ascii: "@")) else { return isLiteral }
+            let domain = String(decoding: bytes[atIndex...], as: UTF8.self).lowercased()
             let isShared = ["@gmail.com", "@googlemail.com", "@developer.gserviceaccount.com", "@appspot.gserviceaccount.com"].contains(domain)
-            return isLiteral || !isShared && bytes[sign...].allSatisfy { $0 < Wildcard.one }
+            return isLiteral || !isShared && bytes[atIndex...].allSatisfy { $0 < Wildcard.anyCharacter }
         }
     }
 }

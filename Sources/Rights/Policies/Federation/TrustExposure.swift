@@ -1,15 +1,15 @@
-/// Whom a trust policy lets in without naming them.
+/// A class of callers that a trust policy allows without naming them.
 package enum TrustExposure: Hashable, Sendable {
     /// `"Principal": "*"` for web identities: every token of every provider.
     case allIssuers
-    /// Every token of an issuer that gives one to anybody.
+    /// Every token of an issuer that issues tokens to anyone.
     case publicIssuer(String)
     /// `"Principal": "*"` for signed calls: every account of the cluster.
     case allAccounts
     /// Every token of an issuer that is not known to be public.
     case allSubjects(String)
 
-    /// Whether it takes no account, here or on a private platform, to get in.
+    /// Whether the role can be assumed without an account in this cluster or on a private platform.
     package var isPublic: Bool {
         switch self {
         case .allIssuers, .publicIssuer: true
@@ -19,7 +19,8 @@ package enum TrustExposure: Hashable, Sendable {
 }
 
 extension Policy {
-    /// The worst that a trust policy allows; nil if it names all whom it lets in. New policies cannot be public, but stored ones may be.
+    /// A trust policy's most severe exposure; nil if it names everyone that it allows. New policies cannot be public,
+    /// but stored ones may be.
     package var trustExposure: TrustExposure? {
         let found = statements.filter(\.isAllow).flatMap(exposures)
         return found.first(where: \.isPublic) ?? found.first
@@ -29,14 +30,14 @@ extension Policy {
         var found: [TrustExposure] = []
         let (principals, conditions) = (statement.principals?.entries ?? [], statement.conditions)
         if principals.contains(.everyone), !conditions.contains(where: \.keepsPublicTokensOut) {
-            if isOpen(statement, to: PolicyReader.withToken) { found.append(.allIssuers) }
-            if isOpen(statement, to: PolicyReader.withKey), !conditions.contains(where: \.pinsCaller) { found.append(.allAccounts) }
+            if isOpen(statement, to: PolicyReader.assumeRoleWithWebIdentity) { found.append(.allIssuers) }
+            if isOpen(statement, to: PolicyReader.assumeRole), !conditions.contains(where: \.pinsCaller) { found.append(.allAccounts) }
         }
-        guard isOpen(statement, to: PolicyReader.withToken) else { return found }
+        guard isOpen(statement, to: PolicyReader.assumeRoleWithWebIdentity) else { return found }
         for case .federated(let provider) in principals {
             guard let issuer = Issuer(provider: provider) else { continue }
             if PublicIssuer.named(issuer) != nil {
-                if !statement.namesOwner(at: issuer) { found.append(.publicIssuer(issuer.name)) }
+                if !statement.restrictsOwner(at: issuer) { found.append(.publicIssuer(issuer.name)) }
             } else if !conditions.contains(where: { $0.selectsTokens(of: issuer) }) {
                 found.append(.allSubjects(issuer.name))
             }
@@ -44,26 +45,26 @@ extension Policy {
         return found
     }
 
-    /// Whether the statement allows the action, and no statement denies it to all callers but those that it names.
+    /// Whether the statement allows the action, and no Deny restricts the action to specific callers.
     private func isOpen(_ statement: Statement, to action: Action) -> Bool {
         statement.covers(action)
             && !statements.contains { deny in
-                !deny.isAllow && deny.covers(action) && deny.conditions.allSatisfy { $0.comparison.isNegated && $0.asksWhoCalls }
+                !deny.isAllow && deny.covers(action) && deny.conditions.allSatisfy { $0.comparison.isNegated && $0.testsCallerIdentity }
                     && (deny.principals?.entries.contains(.everyone) == true || deny.principals?.entries == statement.principals?.entries)
             }
     }
 }
 
 extension Condition {
-    /// Claims that all tokens for a cluster have in common.
+    /// Claims that all tokens issued for a cluster share, so they do not distinguish subjects.
     private static let commonClaims: Set<String> = ["aud", "oaud", "azp", "amr", "iss"]
 
-    /// Whether only some of the issuer's subjects meet it.
+    /// Whether only some of the issuer's subjects meet the condition.
     fileprivate func selectsTokens(of issuer: Issuer) -> Bool {
         guard requiresKey, !comparison.isNegated else { return false }
         if case .requestTag = key { return true }
         if case .known(.roleAuthorizedByProvider) = key { return true }
-        guard let claim = issuer.claim(askedBy: key), !Self.commonClaims.contains(claim) else { return false }
+        guard let claim = issuer.claim(referencedBy: key), !Self.commonClaims.contains(claim) else { return false }
         switch values {
         case .texts(let patterns), .textsIgnoringCase(let patterns): return !patterns.contains { $0.hasWildcards && $0.text == "*" }
         case .absence: return false
@@ -71,9 +72,9 @@ extension Condition {
         }
     }
 
-    fileprivate var asksWhoCalls: Bool {
+    fileprivate var testsCallerIdentity: Bool {
         switch key {
-        case .known(let key): Self.keysOfSignedCalls.contains(key)
+        case .known(let key): Self.signedRequestKeys.contains(key)
         case .principalTag: true
         case .requestTag, .resourceTag: false
         case .other(let name): !key.hasServicePrefix && !Self.commonClaims.contains { name.hasSuffix(":\($0)") }

@@ -1,28 +1,30 @@
-/// How closely a policy's principal means a caller, the least first (iam.md section 2.6). The decision needs to know.
+/// How specifically a policy's principal matches a caller, from least to most specific (iam.md section 2.6). The
+/// decision depends on this.
 package enum PrincipalMatch: Comparable, Sendable {
-    /// It means the caller's account, whose own policies pass the grant on.
+    /// Matches the caller's account, whose own policies must pass the grant on.
     case account
-    /// It means the role or user whose session the caller is.
+    /// Matches the role or user that the caller's session belongs to.
     case session
-    /// It means everybody.
+    /// Matches everyone.
     case everyone
-    /// It means this very caller.
+    /// Matches this exact caller.
     case caller
 }
 
 /// One entry of `Principal` or `NotPrincipal`.
 enum PrincipalPattern: Hashable, Sendable {
     case everyone
-    /// 12 digits, whether the policy has them alone or in the ARN of the account's root.
+    /// A 12-digit account ID, written either alone or as the ARN of the account's root.
     case account(String)
     /// A user, a role or a session.
     case identity(IdentityARN)
-    /// The unique id of a user or role. Stored policies have it in place of the ARN, so that a grant ends with whom it was made to.
+    /// The unique ID of a user or role. Stored policies use it instead of the ARN, so that a grant ends when its
+    /// grantee is deleted.
     case id(String)
     case service(String)
     /// An identity provider, by its ARN or by its issuer's name.
     case federated(String)
-    /// Somebody who cannot call here, such as a `CanonicalUser` of S3.
+    /// A principal that cannot call this server, such as an S3 `CanonicalUser`.
     case nobody
 
     func match(_ caller: Caller) -> PrincipalMatch? {
@@ -40,15 +42,14 @@ enum PrincipalPattern: Hashable, Sendable {
 }
 
 extension PrincipalPattern {
-    /// Reads a name under `AWS`.
-    ///
-    /// - Returns: Nil for what no account, user, role or session is called. Wildcards have no meaning inside an ARN here.
+    /// Parses a principal listed under `AWS`. Fails unless it is `*`, an account, a user, a role or a session.
+    /// Wildcards inside an ARN are not supported.
     init?(aws text: String) {
         if text == "*" {
             self = .everyone
             return
         }
-        if text.utf8.isAccount {
+        if text.utf8.isAccountID {
             self = .account(text)
             return
         }
@@ -57,18 +58,18 @@ extension PrincipalPattern {
     }
 }
 
-/// The ARN of a user, a role or a session, taken apart once.
+/// The parsed ARN of a user, a role or a session.
 struct IdentityARN: Hashable, Sendable {
     let text: String
     let account: String
     private let partition: String
-    /// The name behind the path, for sessions do not have the path; nil unless this is a role.
+    /// The role's name without its path, since session ARNs omit the path. Nil unless this is a role.
     private let roleName: String?
     fileprivate let isRoot: Bool
 
     fileprivate init?(_ text: String) {
         let fields = text.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
-        guard fields.count == 6, fields[0] == "arn", fields[1].hasPrefix("aws"), fields[3].isEmpty, fields[4].utf8.isAccount,
+        guard fields.count == 6, fields[0] == "arn", fields[1].hasPrefix("aws"), fields[3].isEmpty, fields[4].utf8.isAccountID,
             !fields[5].utf8.contains(where: { $0 == UInt8(ascii: "*") || $0 == UInt8(ascii: "?") })
         else { return nil }
         let path = fields[5].split(separator: "/", omittingEmptySubsequences: false)
@@ -89,14 +90,14 @@ struct IdentityARN: Hashable, Sendable {
         switch caller.kind {
         case .roleSession:
             guard let roleName, account.isSame(as: caller.account), partition.isSame(as: caller.partition) else { return nil }
-            return roleName.isSameIgnoringCase(as: caller.origin) ? .session : nil
-        case .federatedUser: return text.isSame(as: caller.origin) ? .session : nil
+            return roleName.isSameIgnoringCase(as: caller.sessionIssuer) ? .session : nil
+        case .federatedUser: return text.isSame(as: caller.sessionIssuer) ? .session : nil
         case .root, .identity, .service, .webIdentity, .anonymous: return nil
         }
     }
 }
 
 extension Collection<UInt8> {
-    /// Whether this is the number of an account.
-    fileprivate var isAccount: Bool { count == 12 && allSatisfy(ASCII.isDigit) }
+    /// Whether this is a 12-digit account ID.
+    fileprivate var isAccountID: Bool { count == 12 && allSatisfy(PolicyASCII.isDigit) }
 }

@@ -2,29 +2,29 @@
 enum ResourcePattern: Hashable, Sendable {
     /// `*`
     case everything
-    /// The first five fields with their colons, in lower case, and the last one.
+    /// `head` is the first five fields with their colons, in lower case; `rest` is the last field.
     case arn(head: Pattern, rest: Pattern)
 
-    /// - Returns: Nil for what can mean no resource.
+    /// Fails if the text cannot match any resource.
     init?(_ text: String, variables: Pattern.Features, use: PolicyUse) {
         if text == "*" {
             self = .everything
             return
         }
         guard text.hasPrefix("arn:") else { return nil }
-        guard let headCount = text.utf8.span.lastFieldOfARN else {
+        guard let headCount = text.utf8.span.lastARNFieldOffset else {
             guard use.completes(shortARN: text) else { return nil }
             let colons = text.utf8.count { $0 == UInt8(ascii: ":") }
             self.init(text + String(repeating: ":*", count: 5 - colons), variables: variables, use: use)
             return
         }
         self = .arn(
-            head: Pattern(text.utf8.prefix(headCount).map(ASCII.lowerCased), .wildcards),
+            head: Pattern(text.utf8.prefix(headCount).map(PolicyASCII.lowerCased), .wildcards),
             rest: Pattern(text.utf8.dropFirst(headCount), variables.union(.wildcards)))
     }
 
-    /// What the last field of every resource that it means begins with.
-    var literal: ArraySlice<UInt8> {
+    /// The literal prefix of the last ARN field, shared by every matching resource.
+    var literalPrefix: ArraySlice<UInt8> {
         switch self {
         case .everything: []
         case .arn(_, let rest): rest.bytes[..<rest.literalCount]
@@ -32,17 +32,17 @@ enum ResourcePattern: Hashable, Sendable {
     }
 
     /// Whether every variable has a value.
-    func isComplete(_ context: RequestContext) -> Bool {
+    func canResolveVariables(_ context: RequestContext) -> Bool {
         guard case .arn(_, let rest) = self else { return true }
-        return !rest.hasVariables || rest.filled(context) != nil
+        return !rest.hasVariables || rest.substitutingVariables(context) != nil
     }
 
     func matches(_ resource: ResourceName, _ context: RequestContext, _ steps: StepBudget) -> Bool {
         guard case .arn(let head, let rest) = self else { return true }
         let text = resource.text.utf8.span
-        // Both heads have five colons, so none is left for a wildcard to cover.
-        guard head.matches(text.extracting(first: resource.headCount), context, steps) else { return false }
-        if rest.matches(text.extracting(resource.headCount...), context, steps) { return true }
-        return resource.optionalCount > 0 && rest.matches(text.extracting(resource.headCount..<text.count - resource.optionalCount), context, steps)
+        // Both heads have exactly five colons, so a wildcard cannot span one.
+        guard head.matches(text.extracting(first: resource.headByteCount), context, steps) else { return false }
+        if rest.matches(text.extracting(resource.headByteCount...), context, steps) { return true }
+        return resource.optionalSuffixByteCount > 0 && rest.matches(text.extracting(resource.headByteCount..<text.count - resource.optionalSuffixByteCount), context, steps)
     }
 }

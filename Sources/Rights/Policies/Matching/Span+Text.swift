@@ -1,20 +1,20 @@
 internal import Glibc
 
-/// Reading UTF-8 text in place.
+/// Helpers that read UTF-8 text in place.
 extension Span<UInt8> {
-    /// Whether this begins with all of `other`.
+    /// Whether this span starts with `other`.
     func begins(with other: Span<UInt8>) -> Bool {
         guard count >= other.count else { return false }
         return withUnsafeBufferPointer { mine in
             other.withUnsafeBufferPointer { theirs in
-                // Only what is empty may have no address.
+                // Only an empty span can have a nil base address.
                 guard let mine = mine.baseAddress, let theirs = theirs.baseAddress else { return true }
                 return memcmp(mine, theirs, other.count) == 0
             }
         }
     }
 
-    /// Whether both are the same bytes.
+    /// Whether both spans contain the same bytes.
     func isSame(as other: Span<UInt8>) -> Bool { count == other.count && begins(with: other) }
 
     /// Whether this sorts before `other`, byte by byte.
@@ -29,21 +29,21 @@ extension Span<UInt8> {
         return order == 0 ? count < other.count : order < 0
     }
 
-    /// Where the character that begins at `position` ends.
+    /// The end offset of the character that starts at `position`.
     func characterEnd(_ position: Int) -> Int {
         var end = position + 1
         while end < count, self[end] & 0xC0 == 0x80 { end += 1 }
         return end
     }
 
-    /// How many characters begin here.
+    /// The number of Unicode scalars that start in this span.
     var characterCount: Int {
         var characters = 0
         for position in 0..<count where self[position] & 0xC0 != 0x80 { characters += 1 }
         return characters
     }
 
-    /// Where the last characters begin; nil when there are fewer behind `first`.
+    /// The offset at which the last `characterCount` characters start; nil if fewer follow `first`.
     func start(ofLast characterCount: Int, notBefore first: Int) -> Int? {
         var position = count
         for _ in 0..<characterCount {
@@ -53,8 +53,8 @@ extension Span<UInt8> {
         return position
     }
 
-    /// Where the sixth field of an ARN begins; nil when there are fewer fields.
-    var lastFieldOfARN: Int? {
+    /// The offset of an ARN's sixth field; nil if there are fewer fields.
+    var lastARNFieldOffset: Int? {
         var colons = 0
         for position in 0..<count where self[position] == UInt8(ascii: ":") {
             colons += 1
@@ -63,33 +63,33 @@ extension Span<UInt8> {
         return nil
     }
 
-    /// Whether both are the same text but for upper and lower case. Text of ASCII alone is compared in place.
+    /// Compares case-insensitively. Pure ASCII text is compared in place.
     func isSameIgnoringCase(as other: Span<UInt8>, _ steps: StepBudget? = nil) -> Bool {
         for position in 0..<Swift.min(count, other.count) {
             let (left, right) = (self[position], other[position])
-            // Other letters may change their length with their case.
+            // Non-ASCII letters may change byte length when their case changes.
             guard left | right < 0x80 else {
                 guard steps?.take(16 * (count + other.count)) ?? true else { return false }
                 return caseFolded.isSame(as: other.caseFolded)
             }
-            guard ASCII.lowerCased(left) == ASCII.lowerCased(right) else { return false }
+            guard PolicyASCII.lowerCased(left) == PolicyASCII.lowerCased(right) else { return false }
         }
         return count == other.count
     }
 
-    /// By way of capitals, where all forms of a letter meet.
+    /// Folds case via upper case, which unifies all forms of a letter.
     private var caseFolded: String { withUnsafeBufferPointer { String(decoding: $0, as: UTF8.self) }.uppercased().lowercased() }
 }
 
 extension String {
-    /// Whether both are the same UTF-8, which is stricter than `==`.
+    /// Whether both strings have the same UTF-8 bytes, which is stricter than `==`.
     func isSame(as other: String) -> Bool { utf8.span.isSame(as: other.utf8.span) }
 
-    /// Whether both are the same but for upper and lower case.
+    /// Compares case-insensitively.
     func isSameIgnoringCase(as other: String) -> Bool { utf8.span.isSameIgnoringCase(as: other.utf8.span) }
 }
 
-enum ASCII {
+enum PolicyASCII {
     static func lowerCased(_ byte: UInt8) -> UInt8 { byte &- UInt8(ascii: "A") < 26 ? byte | 0x20 : byte }
     static func isDigit(_ byte: UInt8) -> Bool { byte &- UInt8(ascii: "0") < 10 }
     static func isLetterOrDigit(_ byte: UInt8) -> Bool { lowerCased(byte) &- UInt8(ascii: "a") < 26 || isDigit(byte) }

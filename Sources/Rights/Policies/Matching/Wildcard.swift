@@ -1,16 +1,17 @@
-/// The wildcards of the policy language (iam.md section 2): `*` stands for any run of characters, `?` for one.
+/// The wildcards of the policy language (iam.md section 2): `*` matches any sequence of characters, and `?` matches
+/// one.
 ///
-/// A compiled pattern is UTF-8 with two bytes for them that UTF-8 never has, so a literal `*` needs no mark.
+/// A compiled pattern encodes them as two bytes that never occur in UTF-8, so a literal `*` needs no escaping.
 enum Wildcard {
-    static let run: UInt8 = 0xFF
-    static let one: UInt8 = 0xFE
+    static let anySequence: UInt8 = 0xFF
+    static let anyCharacter: UInt8 = 0xFE
 
-    /// Whether `pattern` covers all of `text`.
+    /// Whether `pattern` matches all of `text`.
     ///
-    /// Each part between two `*` takes the first place where it fits, and never gives it up: there are at most as many steps as the lengths
-    /// multiplied, most of them over eight bytes, and no recursion.
+    /// Each part between two `*` takes its leftmost match and never backtracks. The number of steps is at most the
+    /// product of the lengths, most steps compare eight bytes, and there is no recursion.
     ///
-    /// - Parameter literalCount: So many bytes in front are known to have no wildcard.
+    /// - Parameter literalCount: The number of leading bytes known to contain no wildcard.
     static func matches(_ pattern: Span<UInt8>, _ text: Span<UInt8>, literalCount: Int = 0, _ steps: StepBudget) -> Bool {
         guard steps.take(1 + literalCount / 64), text.begins(with: pattern.extracting(first: literalCount)) else { return false }
         guard steps.take(1 + (pattern.count - literalCount) / 4) else { return false }
@@ -19,12 +20,12 @@ enum Wildcard {
         while part.upperBound < pattern.count {
             part = part.upperBound + 1..<pattern.end(ofPartAt: part.upperBound + 1)
             if part.upperBound == pattern.count {
-                // The last part can only stand at the end.
+                // The last part must match at the end of the text.
                 guard let start = text.start(ofLast: pattern.extracting(part).characterCount, notBefore: position) else { return false }
                 return end(of: part, in: pattern, at: start, of: text) != nil
             }
             while true {
-                let candidate = part.isEmpty || pattern[part.lowerBound] == one ? position : text.next(pattern[part.lowerBound], from: position)
+                let candidate = part.isEmpty || pattern[part.lowerBound] == anyCharacter ? position : text.next(pattern[part.lowerBound], from: position)
                 guard steps.take(3 + (candidate - position) / 8 + part.count / 4) else { return false }
                 position = candidate
                 if let end = end(of: part, in: pattern, at: position, of: text) {
@@ -38,14 +39,15 @@ enum Wildcard {
         return position == text.count
     }
 
-    /// Where a part of the pattern without `*` ends in the text if it begins at `position`; nil if it does not fit there.
+    /// Matches a part of the pattern that has no `*` at `position`. Returns the end offset in the text, or nil if it
+    /// does not match.
     private static func end(of part: Range<Int>, in pattern: Span<UInt8>, at position: Int, of text: Span<UInt8>) -> Int? {
         let common = byteCountInCommon(pattern.extracting(part.lowerBound...), text.extracting(position...), countMax: part.count)
         guard let common else { return nil }
         var (next, position) = (part.lowerBound + common, position + common)
         while next < part.upperBound {
-            guard position < text.count, pattern[next] == text[position] || pattern[next] == one else { return nil }
-            position = pattern[next] == one ? text.characterEnd(position) : position + 1
+            guard position < text.count, pattern[next] == text[position] || pattern[next] == anyCharacter else { return nil }
+            position = pattern[next] == anyCharacter ? text.characterEnd(position) : position + 1
             next += 1
         }
         return position
@@ -53,23 +55,24 @@ enum Wildcard {
 
     /// Compares up to `countMax` bytes, eight at a time.
     ///
-    /// - Returns: How many fit; those behind them want a closer look. Nil if one does not fit.
+    /// - Returns: The number of bytes that matched, after which the caller must compare byte by byte; nil on a definite
+    ///   mismatch.
     private static func byteCountInCommon(_ pattern: Span<UInt8>, _ text: Span<UInt8>, countMax: Int) -> Int? {
         let (highBits, ones): (UInt64, UInt64) = (0x8080_8080_8080_8080, 0xFEFE_FEFE_FEFE_FEFE)
         return pattern.withUnsafeBytes { pattern in
             text.withUnsafeBytes { text in
                 var position = 0
                 while position < countMax, position + 8 <= min(pattern.count, text.count) {
-                    let ours = pattern.loadUnaligned(fromByteOffset: position, as: UInt64.self).littleEndian
-                    let theirs = text.loadUnaligned(fromByteOffset: position, as: UInt64.self).littleEndian
-                    if ours != theirs {
-                        /// All bits of the bytes that count; the first one is in the lowest bits.
+                    let patternWord = pattern.loadUnaligned(fromByteOffset: position, as: UInt64.self).littleEndian
+                    let textWord = text.loadUnaligned(fromByteOffset: position, as: UInt64.self).littleEndian
+                    if patternWord != textWord {
+                        /// Masks the bytes within `countMax`. The first byte is in the lowest bits.
                         let compared = countMax - position < 8 ? (1 << UInt64(8 * (countMax - position))) - 1 : UInt64.max
-                        /// All bits of those that are `?`, or belong to longer characters.
-                        let marks = (((ours & highBits) >> 7) &* 0xFF) & compared
-                        // A `?` may cover several bytes of the text, and then what follows stands elsewhere.
-                        if marks != 0, (ours ^ ones) & marks | theirs & highBits & compared != 0 { return position }
-                        if (ours ^ theirs) & ~marks & compared != 0 { return nil }
+                        /// Masks the pattern bytes that are `?` or part of a multi-byte character.
+                        let marks = (((patternWord & highBits) >> 7) &* 0xFF) & compared
+                        // A `?` may match several bytes of the text, which shifts everything after it.
+                        if marks != 0, (patternWord ^ ones) & marks | textWord & highBits & compared != 0 { return position }
+                        if (patternWord ^ textWord) & ~marks & compared != 0 { return nil }
                     }
                     position += 8
                 }
@@ -80,10 +83,10 @@ enum Wildcard {
 }
 
 extension Span<UInt8> {
-    /// Where the next `*` stands, or the end.
-    fileprivate func end(ofPartAt start: Int) -> Int { next(Wildcard.run, from: start) }
+    /// The offset of the next `*`, or the end.
+    fileprivate func end(ofPartAt start: Int) -> Int { next(Wildcard.anySequence, from: start) }
 
-    /// Where `byte` stands next, or the end.
+    /// The offset of the next occurrence of `byte`, or the end.
     fileprivate func next(_ byte: UInt8, from start: Int) -> Int {
         var end = start
         while end < count, self[end] != byte { end += 1 }

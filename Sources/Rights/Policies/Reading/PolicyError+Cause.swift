@@ -1,21 +1,21 @@
 internal import JSON
 
 extension PolicyError {
-    /// Our sentence for a fault that AWS only calls a syntax error.
+    /// Conclave's own explanation of an error that AWS reports only as a syntax error.
     var cause: String? {
-        let named = culprit.map { "\"\($0)\"" }
+        let quotedValue = offendingText.map { "\"\($0)\"" }
         switch rule {
         case .notJSON(let error): return location == nil ? nil : "\(error.reason.rawValue)."
         case .malformed(.statement), .missing(.statement): return location == nil ? nil : "A statement must be an object."
-        case .malformed(let element): return (named.map { "\($0) is not valid. " } ?? "") + "\(element.rawValue) must be \(element.form)."
+        case .malformed(let element): return (quotedValue.map { "\($0) is not valid. " } ?? "") + "\(element.rawValue) must be \(element.expectedForm)."
         case .unknownElement:
             let others = location == nil ? "Version, Id and Statement" : "Sid, Effect, Principal, Action, Resource, their Not forms, and Condition"
-            return "\(named ?? "A name") is not an element. The elements here are \(others)."
+            return "\(quotedValue ?? "A name") is not an element. The elements here are \(others)."
         case .contradiction(let element): return "\(element.rawValue) and Not\(element.rawValue) cannot be used together."
         case .missing(let element): return "\(element.rawValue) is missing."
         case .forbiddenCharacter: return "a character outside U+0020 to U+00FF. Write it as a \\u escape."
         case .conditionValue: return "A condition has a value that its operator cannot compare."
-        case .allowForOthers: return "NotPrincipal cannot be used with Allow."
+        case .allowWithNotPrincipal: return "NotPrincipal cannot be used with Allow."
         case .unsupportedPrincipal(let name): return "\"\(name)\" is not a principal."
         default: return nil
         }
@@ -23,8 +23,8 @@ extension PolicyError {
 }
 
 extension PolicyError.Element {
-    /// What its value must be.
-    fileprivate var form: String {
+    /// Describes the valid values of the element.
+    fileprivate var expectedForm: String {
         switch self {
         case .version: "\"2012-10-17\" or \"2008-10-17\""
         case .id: "a string"

@@ -1,31 +1,32 @@
 internal import JSON
 
 extension PolicyError {
-    /// AWS's sentence, as the service that takes such documents says it (iam.md section 1, iam-api.md 6.4, 7.1 and 10.2; behaviour 3.16).
-    /// Where that sentence names no cause, the ``explanation`` follows it. KMS has no sentence, so the text may be empty.
+    /// The error message of the AWS service that accepts such documents (iam.md section 1, iam-api.md 6.4, 7.1 and
+    /// 10.2; behaviour 3.16). If that message names no cause, the ``explanation`` is appended. KMS has no message, so
+    /// the result may be empty.
     package var message: String {
-        if let ownMessage { return located(ownMessage) }
-        let ofService: String? =
+        if let ownMessage { return withLocation(ownMessage) }
+        let serviceMessage: String? =
             switch use {
             case .resource, .key: resourceMessage
             case .trust: trustMessage ?? identityMessage
             case .session: sessionMessage ?? identityMessage
             case .identity: identityMessage
             }
-        if let ofService { return ofService }
+        if let serviceMessage { return serviceMessage }
         return use == .key ? explanation ?? "" : explaining(syntaxMessage)
     }
 
-    /// The sentence, followed by the ``explanation`` if there is one.
+    /// Appends the ``explanation``, if any, to a message.
     package func explaining(_ sentence: String) -> String {
         guard let explanation else { return sentence }
         return sentence + (sentence.hasSuffix(".") ? " " : ". ") + explanation
     }
 
-    /// Where the fault is, and what it is. Nil for a text that is no policy at all.
-    private var explanation: String? { (ownMessage ?? cause ?? identityMessage).map(located) }
+    /// The error's location and cause. Nil if the text is not a policy at all.
+    private var explanation: String? { (ownMessage ?? cause ?? identityMessage).map(withLocation) }
 
-    private func located(_ sentence: String) -> String {
+    private func withLocation(_ sentence: String) -> String {
         switch location {
         case .text(let line, let column)?: "Line \(line), column \(column): \(sentence)"
         case .statement(let number)?: "Statement \(number): \(sentence)"
@@ -33,7 +34,7 @@ extension PolicyError {
         }
     }
 
-    /// What AWS says when it names no cause.
+    /// AWS's generic message, which names no cause.
     private var syntaxMessage: String {
         switch (use, rule) {
         case (.resource, _): "This resource policy contains a syntax error."
@@ -43,12 +44,12 @@ extension PolicyError {
         }
     }
 
-    /// For limits and rules that AWS does not have, and so has no sentence for.
+    /// Messages for Conclave's own limits and rules, which AWS does not have.
     private var ownMessage: String? {
         switch rule {
-        case .tooMuch(.statements): "The policy has more than \(Limit.statements.rawValue) statements. Combine some of them."
-        case .tooMuch(.values): "A list in the policy has more than \(Limit.values.rawValue) values. Use wildcards, or split the list."
-        case .tooMuch(.patternBytes): "A resource or pattern in the policy is longer than \(Limit.patternBytes.rawValue) bytes. Shorten it."
+        case .limitExceeded(.statements): "The policy has more than \(Limit.statements.rawValue) statements. Combine some of them."
+        case .limitExceeded(.values): "A list in the policy has more than \(Limit.values.rawValue) values. Use wildcards, or split the list."
+        case .limitExceeded(.patternBytes): "A resource or pattern in the policy is longer than \(Limit.patternBytes.rawValue) bytes. Shorten it."
         case .tooLong(let characterCountMax) where use != .resource: "The policy has more than \(characterCountMax) characters. Shorten it."
         case .notJSON(let error) where error.reason == .tooManyValues:
             "The policy has more than \(JSONLimits().values) JSON values in all. Use wildcards, or split the policy."
@@ -57,7 +58,7 @@ extension PolicyError {
         case .deniesNobody(let name): "The Deny for \"\(name)\" would match nobody. Write the principal without wildcards and without https://."
         case .openToAllIssuers:
             "Principal \"*\" with sts:AssumeRoleWithWebIdentity would trust every token of every provider. Name the provider under Federated."
-        case .keyOfNoProvider(let key):
+        case .unknownProviderKey(let key):
             "No provider that the trust policy names supplies the condition key \(key). Write the provider's URL without https://, a colon, "
                 + "and the claim."
         default: nil
@@ -78,7 +79,7 @@ extension PolicyError {
         case .missing(let element): "Missing required field \(element.rawValue)"
         case .prohibited(let element): "Has prohibited field \(element.rawValue)"
         case .unsupportedPrincipal(let name): "Invalid principal in policy: \"AWS\":\"\(name)\""
-        case .foreignAction: "AssumeRole policy may only specify STS AssumeRole actions."
+        case .invalidTrustAction: "AssumeRole policy may only specify STS AssumeRole actions."
         case .openToPublic(let provider, let keys):
             "Trust policy with trusted principal \(provider) must evaluate, using StringEquals, StringLike or StringEqualsIgnoreCase, "
                 + "\(keys.joined(separator: " or ")) which is not scoped to all."
@@ -104,7 +105,7 @@ extension PolicyError {
         case .resourceFormat(let text): "Resource \(text) must be in ARN format or \"*\"."
         case .partition(let name, let resource): "Partition \"\(name)\" is not valid for resource \"\(resource)\"."
         case .noVendor: "Actions/Conditions must be prefaced by a vendor, e.g., iam, sdb, ec2, etc."
-        case .manyColons: "Actions/Condition can contain only one colon."
+        case .tooManyColons: "Actions/Condition can contain only one colon."
         case .vendor(let name): "Vendor \(name) is not valid"
         default: nil
         }

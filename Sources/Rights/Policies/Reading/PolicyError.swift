@@ -1,6 +1,7 @@
 package import JSON
 
-/// Why a document is refused: the rule that it breaks, and where. Of its text only short excerpts are repeated.
+/// The reason why a policy document is rejected: the violated rule and its location. Quotes only short excerpts of the
+/// document.
 package struct PolicyError: Error, Equatable, Sendable {
     /// The elements of the language (iam.md section 1).
     package enum Element: String, Sendable {
@@ -19,58 +20,60 @@ package struct PolicyError: Error, Equatable, Sendable {
     }
 
     package enum Rule: Equatable, Sendable {
-        // The document has no meaning.
+        // The document cannot be evaluated.
         case notJSON(JSONError)
-        /// Of the wrong type, empty, or with a value that it cannot have.
+        /// The element is empty, or has the wrong type or an invalid value.
         case malformed(Element)
-        /// A member that the language does not know.
+        /// A member that is not part of the policy language.
         case unknownElement
-        /// Such as `Action` beside `NotAction`.
+        /// Both an element and its negation, such as `Action` and `NotAction`.
         case contradiction(Element)
 
-        // It has one, but AWS or we refuse it.
+        // The document can be evaluated, but AWS or Conclave rejects it.
         case tooLong(characterCountMax: Int)
-        case tooMuch(Limit)
-        /// One outside of tab, line feed, carriage return and U+0020 to U+00FF.
+        case limitExceeded(Limit)
+        /// A character other than tab, line feed, carriage return and U+0020 to U+00FF.
         case forbiddenCharacter
         case missing(Element)
         case prohibited(Element)
         case oldVersion
-        /// A condition's value that its operator cannot read.
+        /// A condition value that its operator cannot parse.
         case conditionValue
         case repeatedSid
         case resourceFormat(String)
         case partition(String, resource: String)
         /// An action or a condition key without `service:`.
         case noVendor
-        case manyColons
+        case tooManyColons
         case vendor(String)
-        /// A trust policy speaks of other actions than those that take the role.
-        case foreignAction
-        /// One that no caller can be, or that does not exist: who looks that up throws this, too.
+        /// A trust policy names an action that is not about assuming the role.
+        case invalidTrustAction
+        /// A principal that no caller can match. Code that resolves principals also throws this for one that does not
+        /// exist.
         case unsupportedPrincipal(String)
-        /// `Allow` with `NotPrincipal`: it would let in everybody but a few.
-        case allowForOthers
-        /// A `Deny` for a service or provider by a name that none can have.
+        /// `Allow` with `NotPrincipal`, which would allow all but a few principals.
+        case allowWithNotPrincipal
+        /// A `Deny` for a service or provider name that cannot exist.
         case deniesNobody(String)
-        /// A trust policy lets in whoever has a token of a public issuer. A condition on one of the keys would restrict it.
+        /// A trust policy allows anyone with a token from a public issuer. A condition on one of `keys` would restrict
+        /// it.
         case openToPublic(provider: String, keys: [String])
-        /// The same by `"Principal": "*"`.
+        /// A trust policy allows tokens from all issuers through `"Principal": "*"`.
         case openToAllIssuers
-        /// A trust policy lets callers in because a key is absent that none of its providers can supply.
-        case keyOfNoProvider(String)
+        /// A trust policy allows callers because of the absence of a key that none of its providers can supply.
+        case unknownProviderKey(String)
     }
 
-    /// Limits of our own, far above what policies need, so that compiling and deciding stay cheap.
+    /// Conclave's own limits, far above what policies need, which keep compilation and evaluation cheap.
     package enum Limit: Int, Sendable {
         case statements = 100
-        /// In one list.
+        /// Maximum values in one list.
         case values = 500
-        /// In one text with wildcards.
+        /// Maximum bytes in one pattern.
         case patternBytes = 2_048
     }
 
-    /// All numbers count from 1.
+    /// All numbers are 1-based.
     enum Location: Equatable, Sendable {
         case text(line: Int, column: Int)
         case statement(Int)
@@ -78,10 +81,10 @@ package struct PolicyError: Error, Equatable, Sendable {
 
     package let rule: Rule
     package let use: PolicyUse
-    /// Nil for a fault of the document as a whole.
+    /// Nil if the error concerns the document as a whole.
     var location: Location?
-    /// The name or value that breaks the rule, where the rule does not hold it.
-    var culprit: String?
+    /// The offending name or value, if `rule` does not already carry it.
+    var offendingText: String?
 
     package init(_ rule: Rule, in use: PolicyUse) {
         self.rule = rule
@@ -90,7 +93,7 @@ package struct PolicyError: Error, Equatable, Sendable {
 }
 
 extension PolicyError.Location {
-    /// - Parameter offset: In bytes. Columns count characters.
+    /// - Parameter offset: A byte offset. The resulting column counts characters.
     init(offset: Int, in document: String) {
         var (line, column) = (1, 1)
         for byte in document.utf8.prefix(offset) where !UTF8.isContinuation(byte) {
@@ -101,24 +104,24 @@ extension PolicyError.Location {
 }
 
 extension PolicyError.Rule {
-    /// AWS goes over the whole document for one rule after the other, so of several faults it tells the one with the lowest number here
-    /// (iam-api.md 6.4 and 7.1).
+    /// The rule's rank among several errors; the lowest is reported. Mirrors AWS, which checks the whole document one
+    /// rule at a time (iam-api.md 6.4 and 7.1).
     var order: Int {
         switch self {
         case .tooLong: 0
-        case .notJSON, .malformed, .unknownElement, .contradiction, .tooMuch, .forbiddenCharacter, .missing(.statement), .missing(.effect): 1
+        case .notJSON, .malformed, .unknownElement, .contradiction, .limitExceeded, .forbiddenCharacter, .missing(.statement), .missing(.effect): 1
         case .prohibited, .missing(.principal): 2
         case .oldVersion: 3
         case .conditionValue: 4
         case .repeatedSid: 5
-        case .missing(.action), .foreignAction: 6
+        case .missing(.action), .invalidTrustAction: 6
         case .resourceFormat: 7
         case .partition: 8
         case .noVendor: 9
-        case .manyColons: 10
+        case .tooManyColons: 10
         case .vendor: 11
-        case .missing, .unsupportedPrincipal, .allowForOthers: 12
-        case .deniesNobody, .openToPublic, .openToAllIssuers, .keyOfNoProvider: 13
+        case .missing, .unsupportedPrincipal, .allowWithNotPrincipal: 12
+        case .deniesNobody, .openToPublic, .openToAllIssuers, .unknownProviderKey: 13
         }
     }
 }

@@ -1,14 +1,15 @@
-/// What a trust policy says about web identities: it must not let in more of them than its author can have meant.
+/// Checks that a trust policy does not allow more web identities than its author can have intended.
 extension PolicyReader {
-    static let withToken = Action("sts:AssumeRoleWithWebIdentity")
-    static let withKey = Action("sts:AssumeRole")
-    /// The issuer's name ends at one of the first colons of a key: a port or a path may have some before it.
+    static let assumeRoleWithWebIdentity = Action("sts:AssumeRoleWithWebIdentity")
+    static let assumeRole = Action("sts:AssumeRole")
+    /// The number of leading colons in a key to try as the end of the issuer's name, since a port or a path may contain
+    /// colons too.
     private static let colonCountMax = 8
 
-    /// - Returns: The statements as they take effect.
+    /// - Returns: The effective statements.
     mutating func readTrust(_ statements: [Statement]) -> [Statement] {
         if !isStored {
-            for statement in statements where statement.isAllow && statement.covers(Self.withToken) { checkIsRestricted(statement) }
+            for statement in statements where statement.isAllow && statement.covers(Self.assumeRoleWithWebIdentity) { checkIsRestricted(statement) }
             checkIssuersOfKeys(statements)
         }
         return statements.map(\.withoutHostNameGrants)
@@ -16,17 +17,18 @@ extension PolicyReader {
 
     private mutating func checkIsRestricted(_ statement: Statement) {
         let principals = statement.principals?.entries ?? []
-        if principals.contains(.everyone), !statement.conditions.contains(where: \.keepsPublicTokensOut) { note(.openToAllIssuers) }
+        if principals.contains(.everyone), !statement.conditions.contains(where: \.keepsPublicTokensOut) { recordViolation(.openToAllIssuers) }
         var checked: Set<String> = []
         for case .federated(let provider) in principals {
             guard let issuer = Issuer(provider: provider), let known = PublicIssuer.named(issuer), checked.insert(issuer.name).inserted,
-                !statement.namesOwner(at: issuer)
+                !statement.restrictsOwner(at: issuer)
             else { continue }
-            note(.openToPublic(provider: Self.excerpt(provider[...]), keys: known.claims.prefix(2).map { "\(issuer.name):\($0.key)" }))
+            recordViolation(.openToPublic(provider: Self.excerpt(provider[...]), keys: known.claims.prefix(2).map { "\(issuer.name):\($0.key)" }))
         }
     }
 
-    /// A key with a misspelled issuer is absent from every request. That is refused where it would let callers in.
+    /// A key with a misspelled issuer is absent from every request. Rejects such a key where its absence would allow
+    /// callers.
     private mutating func checkIssuersOfKeys(_ statements: [Statement]) {
         guard !statements.contains(where: { $0.isAllow && $0.principals?.entries.contains(.everyone) == true }) else { return }
         var issuers: [String: Issuer] = [:]
@@ -34,21 +36,22 @@ extension PolicyReader {
             if let issuer = Issuer(provider: provider) { issuers[issuer.name.lowercased()] = issuer }
         }
         guard !issuers.isEmpty else { return }
-        // A session that takes a role has keys of the issuer that began the session, whichever that is.
-        for statement in statements where statement.covers(Self.withToken) && !statement.covers(Self.withKey) {
+        // Skip statements that cover AssumeRole: a session that assumes a role carries the keys of its original issuer,
+        // which can be any issuer.
+        for statement in statements where statement.covers(Self.assumeRoleWithWebIdentity) && !statement.covers(Self.assumeRole) {
             for condition in statement.conditions where statement.isAllow != condition.requiresKey {
                 guard case .other(let key) = condition.key, !condition.key.hasServicePrefix else { continue }
                 let names = key.indices.lazy.filter { key[$0] == ":" }.prefix(Self.colonCountMax).map { String(key[..<$0]) }
                 let named = Array(names).compactMap { Issuer(provider: $0) }.compactMap { issuers[$0.name] }
-                guard !named.contains(where: { $0.claim(askedBy: condition.key) != nil }) else { continue }
-                return note(.keyOfNoProvider(Self.excerpt(key[...])))
+                guard !named.contains(where: { $0.claim(referencedBy: condition.key) != nil }) else { continue }
+                return recordViolation(.unknownProviderKey(Self.excerpt(key[...])))
             }
         }
     }
 }
 
 extension ConditionKey {
-    /// Whether it has the form `service:name`, unlike `host.example.org:claim`, a URL, or a claim alone.
+    /// Whether the key has the form `service:name`, as opposed to `host.example.org:claim`, a URL, or a bare claim.
     package var hasServicePrefix: Bool {
         guard case .other(let key) = self else { return true }
         guard let colon = key.firstIndex(of: ":") else { return false }
@@ -57,41 +60,42 @@ extension ConditionKey {
 }
 
 extension Statement {
-    func covers(_ action: Action) -> Bool { actions.selects { $0.matches(action.folded.span, { _ in nil }, StepBudget()) } }
+    func covers(_ action: Action) -> Bool { actions.selects { $0.matches(action.lowercasedName.span, { _ in nil }, StepBudget()) } }
 
-    /// A host name in place of a provider's ARN always counts in a Deny. In an Allow it counts for Google alone, as in AWS, and only if the
-    /// statement is restricted: release 0.8.0 stored any such statement and never applied it, and an upgrade must not open the role to everybody.
+    /// The statement without its ineffective host name principals. A host name in place of a provider's ARN always
+    /// applies in a Deny. In an Allow it applies only to Google, as in AWS, and only if the statement is restricted:
+    /// release 0.8.0 stored such statements without applying them, and an upgrade must not open the role to everyone.
     fileprivate var withoutHostNameGrants: Statement {
         guard isAllow, let principals, !principals.isInverted else { return self }
-        let isRestricted = Issuer(provider: Issuer.google).map { google in conditions.contains { $0.namesOwner(at: google) } } ?? false
-        let trustsGoogle = isRestricted || !covers(PolicyReader.withToken)
+        let isRestricted = Issuer(provider: Issuer.google).map { google in conditions.contains { $0.restrictsOwner(at: google) } } ?? false
+        let trustsGoogle = isRestricted || !covers(PolicyReader.assumeRoleWithWebIdentity)
         let entries = principals.entries.filter { principal in
             guard case .federated(let provider) = principal, !provider.hasPrefix("arn:") else { return true }
             return trustsGoogle && Issuer(provider: provider)?.name == Issuer.google
         }
         return Statement(
-            sid: sid, isAllow: true, principals: Selection(entries: entries, isInverted: false), actions: actions, resources: resources,
+            sid: sid, isAllow: true, principals: InvertibleList(entries: entries, isInverted: false), actions: actions, resources: resources,
             conditions: conditions)
     }
 }
 
 extension Condition {
     /// Keys that only callers with an access key have.
-    static let keysOfSignedCalls: Set<KnownKey> = [
+    static let signedRequestKeys: Set<KnownKey> = [
         .principalARN, .principalAccount, .principalOrganization, .principalOrganizationPaths, .userID, .userName, .externalID,
     ]
 
-    /// Whether a stranger's token fails it, from whichever public issuer it is.
+    /// Whether the condition fails for an outsider's token, whichever public issuer it comes from.
     var keepsPublicTokensOut: Bool {
         guard requiresKey else { return false }
         switch key {
-        case .known(let key): return Self.keysOfSignedCalls.contains(key)
+        case .known(let key): return Self.signedRequestKeys.contains(key)
         case .principalTag: return true
         case .requestTag, .resourceTag: return false
         case .other(let name):
-            // Tokens of all other issuers lack the key.
+            // Tokens from any other issuer do not have the key.
             guard let issuer = Issuer(provider: String(name.prefix { $0 != ":" })) else { return false }
-            return PublicIssuer.named(issuer) == nil || namesOwner(at: issuer)
+            return PublicIssuer.named(issuer) == nil || restrictsOwner(at: issuer)
         }
     }
 }

@@ -1,27 +1,28 @@
 internal import JSON
 
-/// Compiles one document (iam.md section 1). The files `PolicyReader+...` have its parts.
+/// Compiles one policy document (iam.md section 1). The `PolicyReader+...` files parse its elements.
 ///
-/// What leaves the document without a meaning is thrown. What AWS refuses all the same is noted, for who puts the document in place.
+/// Errors that make the document impossible to evaluate are thrown. Other rule violations are recorded in `violation`,
+/// and reject only newly submitted documents.
 struct PolicyReader {
-    /// Levels of arrays and objects: a condition's values are on the fifth.
+    /// Maximum nesting of arrays and objects. A condition's values are at level five.
     static let depthMax = 12
-    /// Also the longest `policyDocumentType` of IAM's model.
+    /// Also the maximum length of `policyDocumentType` in IAM's API model.
     private static let characterCountMax = 131_072
-    /// Of a policy on a secret (Secrets Manager quotas).
+    /// The limit for a secret's resource policy (Secrets Manager quotas).
     private static let resourceCharacterCountMax = 20_480
 
-    /// Of a document or a statement.
+    /// The members of a document or a statement.
     typealias Members = [PolicyError.Element: JSONValue]
 
     let use: PolicyUse
-    /// Whether the document is in place already.
+    /// Whether the document is already stored, rather than newly submitted.
     let isStored: Bool
-    /// The fault that AWS would tell.
-    private(set) var flaw: PolicyError?
-    /// What is being read.
+    /// The violation that AWS would report, of those found so far.
+    private(set) var violation: PolicyError?
+    /// The location currently being parsed.
     private var location: PolicyError.Location?
-    /// Version 2012-10-17 knows variables; in older documents `${` is plain text.
+    /// Only version 2012-10-17 supports variables; in older documents `${` is plain text.
     private(set) var variables: Pattern.Features = []
 
     init(use: PolicyUse, isStored: Bool) {
@@ -29,33 +30,33 @@ struct PolicyReader {
         self.isStored = isStored
     }
 
-    func failure(_ rule: PolicyError.Rule, _ culprit: String? = nil) -> PolicyError {
+    func failure(_ rule: PolicyError.Rule, _ offendingText: String? = nil) -> PolicyError {
         var error = PolicyError(rule, in: use)
-        (error.location, error.culprit) = (location, culprit.map { Self.excerpt($0[...]) })
+        (error.location, error.offendingText) = (location, offendingText.map { Self.excerpt($0[...]) })
         return error
     }
 
-    /// So much of a text as an error may repeat.
+    /// Truncates a text for quoting in an error message.
     static func excerpt(_ text: Substring) -> String {
         text.utf8.count <= 128 ? String(text) : String(text.unicodeScalars.prefix(100)) + "..."
     }
 
-    mutating func note(_ rule: PolicyError.Rule, _ culprit: String? = nil) {
-        // KMS takes statements that have no effect (kms-api.md 7.2).
+    mutating func recordViolation(_ rule: PolicyError.Rule, _ offendingText: String? = nil) {
+        // KMS accepts statements that have no effect (kms-api.md 7.2).
         if use == .key, rule == .missing(.action) || rule == .missing(.resource) { return }
-        guard let flaw, flaw.rule.order <= rule.order else {
-            flaw = failure(rule, culprit)
+        guard let violation, violation.rule.order <= rule.order else {
+            violation = failure(rule, offendingText)
             return
         }
     }
 
     mutating func read(_ document: String) throws(PolicyError) -> [Statement] {
         let characterCountMax = use == .resource ? Self.resourceCharacterCountMax : Self.characterCountMax
-        // Before anything is read, for how much that takes depends on it.
+        // Check the length first, since it bounds the cost of parsing.
         guard isStored || document.unicodeScalars.count <= characterCountMax else { throw failure(.tooLong(characterCountMax: characterCountMax)) }
-        if !isStored, let index = document.unicodeScalars.firstIndex(where: { !Self.isAdmitted($0) }) {
+        if !isStored, let index = document.unicodeScalars.firstIndex(where: { !Self.isAllowedCharacter($0) }) {
             location = PolicyError.Location(offset: document.utf8.distance(from: document.startIndex, to: index), in: document)
-            note(.forbiddenCharacter)
+            recordViolation(.forbiddenCharacter)
             location = nil
         }
         var limits = JSONLimits()
@@ -64,7 +65,7 @@ struct PolicyReader {
         do throws(JSONError) {
             json = try JSONReader.read(document.utf8.span.bytes, limits: limits)
         } catch {
-            // A text without any object has no place to point at.
+            // A location is not useful if the text contains no object at all.
             if document.utf8.contains(UInt8(ascii: "{")) { location = PolicyError.Location(offset: error.position, in: document) }
             throw failure(.notJSON(error))
         }
@@ -74,7 +75,7 @@ struct PolicyReader {
         return try readStatements(members[.statement])
     }
 
-    private static func isAdmitted(_ character: Unicode.Scalar) -> Bool {
+    private static func isAllowedCharacter(_ character: Unicode.Scalar) -> Bool {
         0x20...0xFF ~= character.value || character == "\t" || character == "\n" || character == "\r"
     }
 
@@ -82,7 +83,7 @@ struct PolicyReader {
         switch json {
         case .string("2012-10-17"): variables = .variables
         case nil, .string("2008-10-17"):
-            if use == .identity { note(.oldVersion) }
+            if use == .identity { recordViolation(.oldVersion) }
         default: throw failure(.malformed(.version))
         }
     }
@@ -96,22 +97,22 @@ struct PolicyReader {
         default: throw failure(.malformed(.statement))
         }
         guard !list.isEmpty else { throw failure(.missing(.statement)) }
-        if list.count > PolicyError.Limit.statements.rawValue { note(.tooMuch(.statements)) }
+        if list.count > PolicyError.Limit.statements.rawValue { recordViolation(.limitExceeded(.statements)) }
         var statements: [Statement] = []
         var sids: Set<String> = []
         for (number, element) in zip(1..., list) {
             location = .statement(number)
             let statement = try readStatement(element)
-            if let sid = statement.sid, !sids.insert(sid).inserted { note(.repeatedSid) }
+            if let sid = statement.sid, !sids.insert(sid).inserted { recordViolation(.repeatedSid) }
             statements.append(statement)
         }
         location = nil
         return use == .trust ? readTrust(statements) : statements
     }
 
-    /// The members of an object that has no others.
+    /// Returns an object's members, rejecting any that are not in `allowed`.
     ///
-    /// - Parameter element: What the object is, for the error.
+    /// - Parameter element: The element that the object represents, for error reporting.
     func members(_ json: JSONValue, of element: PolicyError.Element, allowed: Set<PolicyError.Element>) throws(PolicyError) -> Members {
         guard case .object(let members) = json else { throw failure(.malformed(element)) }
         var result: Members = [:]
@@ -122,11 +123,11 @@ struct PolicyReader {
         return result
     }
 
-    /// A text, or a list of at least one.
+    /// Parses a string, or a non-empty list of strings.
     mutating func texts(_ json: JSONValue, of element: PolicyError.Element) throws(PolicyError) -> [String] {
         let list = if case .array(let elements) = json { elements } else { [json] }
         guard !list.isEmpty else { throw failure(.malformed(element)) }
-        if list.count > PolicyError.Limit.values.rawValue { note(.tooMuch(.values)) }
+        if list.count > PolicyError.Limit.values.rawValue { recordViolation(.limitExceeded(.values)) }
         var texts: [String] = []
         for value in list {
             guard case .string(let text) = value else { throw failure(.malformed(element)) }

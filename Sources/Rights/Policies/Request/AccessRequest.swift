@@ -1,4 +1,4 @@
-/// What policies are asked about: whether this caller may do this to that.
+/// The input to policy evaluation: a caller, an action and a resource.
 package struct AccessRequest: Sendable {
     package let caller: Caller
     package let action: Action

@@ -1,64 +1,62 @@
-/// Who makes a request, as policies tell callers apart (iam.md section 2.6). Made once for each key or session.
+/// The principal of a request, as policies see it (iam.md section 2.6). Created once per key or session.
 package struct Caller: Hashable, Sendable {
     package enum Kind: Hashable, Sendable {
         case root
-        /// A user; or a role itself, where a simulation asks what it may do.
+        /// A user, or in a simulation a role itself.
         case identity
-        /// Somebody in a role.
+        /// A session of an assumed role.
         case roleSession
-        /// Somebody with a part of a user's rights (GetFederationToken).
+        /// A session with a subset of a user's permissions (GetFederationToken).
         case federatedUser
-        /// One of the services.
+        /// An AWS service principal.
         case service
-        /// Somebody whom an identity provider vouches for.
+        /// A subject authenticated by an identity provider.
         case webIdentity
         case anonymous
     }
 
     package let kind: Kind
-    /// As GetCallerIdentity says it; for a service its name, for a web identity the provider's ARN.
+    /// The ARN as GetCallerIdentity reports it. For a service this is its name, and for a web identity the provider's
+    /// ARN.
     package let arn: String
-    /// 12 digits; empty for callers that belong to no account.
+    /// The 12-digit account ID; empty for callers that belong to no account.
     package let account: String
     let partition: String
-    /// The unique id of the user or role behind the request, which stored policies have in place of an ARN.
+    /// The unique ID of the user or role behind the request, which stored policies use instead of an ARN.
     package let identityID: String?
-    /// Behind a session: the role's name, or the user's ARN.
-    let origin: String
+    /// For a role session, the role's name; for a federated user, the issuing user's ARN.
+    let sessionIssuer: String
 
-    private init(_ kind: Kind, _ arn: String, id: String? = nil, origin: String = "") {
+    private init(_ kind: Kind, _ arn: String, id: String? = nil, sessionIssuer: String = "") {
         let fields = kind == .service || kind == .webIdentity ? [] : arn.split(separator: ":", omittingEmptySubsequences: false)
         self.kind = kind
         self.arn = arn
         account = fields.count > 4 ? String(fields[4]) : ""
         partition = fields.count > 4 ? String(fields[1]) : ""
         identityID = id
-        self.origin = origin
+        self.sessionIssuer = sessionIssuer
     }
 
     package static let anonymous = Caller(.anonymous, "")
 
     package static func root(of account: String, partition: String = "aws") -> Caller { Caller(.root, "arn:\(partition):iam::\(account):root") }
 
-    /// - Parameters:
-    ///   - arn: Of a user; or of a role, for a simulation.
-    ///   - id: The unique id: `AIDA...`, `AROA...`.
+    /// - Parameter arn: The ARN of a user, or in a simulation of a role.
+    /// - Parameter id: The unique ID: `AIDA...` or `AROA...`.
     package static func identity(arn: String, id: String?) -> Caller { Caller(.identity, arn, id: id) }
 
-    /// - Parameters:
-    ///   - arn: Of the session: `arn:aws:sts::<account>:assumed-role/<role>/<session>`.
-    ///   - roleID: The role's unique id, `AROA...`, without the session's name.
+    /// - Parameter arn: The session's ARN: `arn:aws:sts::<account>:assumed-role/<role>/<session>`.
+    /// - Parameter roleID: The role's unique ID (`AROA...`), without the session name.
     package static func roleSession(arn: String, roleID: String?) -> Caller {
         let path = arn.split(separator: "/", omittingEmptySubsequences: false)
-        return Caller(.roleSession, arn, id: roleID, origin: path.count > 1 ? String(path[1]) : "")
+        return Caller(.roleSession, arn, id: roleID, sessionIssuer: path.count > 1 ? String(path[1]) : "")
     }
 
-    /// - Parameters:
-    ///   - arn: Of the session: `arn:aws:sts::<account>:federated-user/<name>`.
-    ///   - userARN: Of the user who asked for the session.
-    ///   - userID: That user's unique id, `AIDA...`.
+    /// - Parameter arn: The session's ARN: `arn:aws:sts::<account>:federated-user/<name>`.
+    /// - Parameter userARN: The ARN of the user who requested the session.
+    /// - Parameter userID: That user's unique ID (`AIDA...`).
     package static func federatedUser(arn: String, userARN: String, userID: String?) -> Caller {
-        Caller(.federatedUser, arn, id: userID, origin: userARN)
+        Caller(.federatedUser, arn, id: userID, sessionIssuer: userARN)
     }
 
     /// - Parameter name: Such as `secretsmanager.amazonaws.com`.

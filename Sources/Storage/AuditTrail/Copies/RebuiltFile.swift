@@ -3,13 +3,14 @@ internal import Crypto
 internal import Files
 internal import Synchronization
 
-/// A file of records that a repair puts together, from whichever nodes have them. Each record's keyed hash is computed again.
+/// A file of audit records that a repair assembles from whichever nodes have them. Each record's keyed hash is
+/// recomputed.
 package struct RebuiltFile: Sendable {
     package enum Outcome {
         case added
         case full
-        /// The record does not follow from those before it.
-        case foreign
+        /// The record's hash does not chain from the preceding records.
+        case hashMismatch
     }
 
     package let first: UInt64
@@ -18,25 +19,25 @@ package struct RebuiltFile: Sendable {
     fileprivate let directory: TrailDirectory
 
     package init(of chain: ChainReader, after start: ChainHead) {
-        (first, head, bytes, directory) = (start.count + 1, start, FileContent.beginning(after: start), chain.directory)
+        (first, head, bytes, directory) = (start.count + 1, start, FileContent.header(after: start), chain.directory)
     }
 
     package mutating func add(_ entry: AuditEntry) -> Outcome {
         var (record, frame) = ([UInt8](), [UInt8]())
         entry.record.write(to: &record)
-        let next = record.withUnsafeBytes { Frame.write($0.part(from: 4), after: head, directory.key, to: &frame) }
-        guard next == entry.head else { return .foreign }
+        let next = record.withUnsafeBytes { RecordFrame.write($0.part(from: 4), after: head, directory.key, to: &frame) }
+        guard next == entry.head else { return .hashMismatch }
         guard bytes.count + frame.count <= TrailDirectory.fileByteCount else { return .full }
         bytes += frame
         head = next
         return .added
     }
 
-    /// Puts it in the place of the file that begins with the same record. Housekeeping compresses it.
+    /// Replaces the file that starts with the same record. Housekeeping compresses it later.
     ///
-    /// - Returns: The name under which that file is kept.
+    /// - Returns: The name under which the replaced file is kept.
     fileprivate func install() throws -> String? {
-        try directory.rewriting.withLock { _ in
+        try directory.rewriteLock.withLock { _ in
             _ = try DurableFile.makeDirectory(directory.path)
             let kept = try directory.keepAsEvidence(first)
             try directory.put(bytes, as: "records", first: first)
@@ -46,42 +47,42 @@ package struct RebuiltFile: Sendable {
 }
 
 extension ChainReader {
-    /// The records to write again for a finding: from the beginning of its file to the next file that is there.
+    /// Returns the records to rewrite for a finding: from the start of its file up to the next existing file.
     ///
-    /// - Returns: Nil if the chain ends before it. Also whether they reach into the newest file.
+    /// - Returns: The range, and whether it extends into the newest file; nil if the chain ends before the finding.
     package func extent(of finding: Verification.Finding) throws -> (records: ClosedRange<UInt64>, isNewest: Bool)? {
         guard (1...max(1, head.count)).contains(finding.record), head.count > 0 else { return nil }
         let files = try files()
-        let around = files.last { $0.first <= finding.record }
+        let containing = files.last { $0.first <= finding.record }
         let next = files.first { $0.first > finding.record }
-        // A file that is missing seems to be part of the one before, which is good.
+        // A missing file would appear to be part of the previous file, which is intact and need not be rewritten.
         let isMissing = finding.file.flatMap { UInt64($0.prefix(16)) } == finding.record
-        return ((isMissing ? finding.record : around?.first ?? finding.record)...(next.map { $0.first - 1 } ?? head.count), next == nil)
+        return ((isMissing ? finding.record : containing?.first ?? finding.record)...(next.map { $0.first - 1 } ?? head.count), next == nil)
     }
 }
 
 extension Trail {
-    /// The next record begins a file.
+    /// Makes the next record start a new file.
     package func closeNewestFile() { directory.wantsNewFile.store(true, ordering: .relaxed) }
 
-    /// Not for the newest file. Returns the name under which the damaged one is kept.
-    package func install(_ file: RebuiltFile) throws -> String? { try deletion.withLock { _ in try file.install() } }
+    /// Replaces a damaged file, which must not be the newest. Returns the name under which the damaged file is kept.
+    package func install(_ file: RebuiltFile) throws -> String? { try deletionLock.withLock { _ in try file.install() } }
 }
 
 extension TrailCopy {
-    /// The next batch begins a file.
-    package func closeNewestFile() { files.withLock { _ in state.withLock { ($0.open, $0.isUntidy) = (nil, true) } } }
+    /// Makes the next batch start a new file.
+    package func closeNewestFile() { filesLock.withLock { _ in state.withLock { ($0.open, $0.needsPacking) = (nil, true) } } }
 
-    /// Not for the open file. Returns the name under which the damaged one is kept.
+    /// Replaces a damaged file, which must not be the open one. Returns the name under which the damaged file is kept.
     package func install(_ file: RebuiltFile) throws -> String? {
-        try files.withLock { _ in
-            defer { state.withLock { $0.isUntidy = true } }
+        try filesLock.withLock { _ in
+            defer { state.withLock { $0.needsPacking = true } }
             return try file.install()
         }
     }
 
-    /// From now on, damage that begins with this record is no finding.
+    /// Accepts a loss, so that damage starting at this record is no longer reported as a finding.
     package func accept(lossAt record: UInt64) throws {
-        try files.withLock { _ in try update { mark in mark.accepted = mark.accepted.filter { $0 != record && $0 >= mark.first } + [record] } }
+        try filesLock.withLock { _ in try updateMark { mark in mark.accepted = mark.accepted.filter { $0 != record && $0 >= mark.first } + [record] } }
     }
 }

@@ -1,105 +1,104 @@
 internal import AuditRecords
 internal import Synchronization
 
-/// Housekeeping. It waits for the disk; one thread at a time.
+/// Compression and retention of trail copies. These calls block on disk I/O; use them from one thread at a time.
 extension TrailCopies {
-    /// A file stays open no longer than the original does, also when its node is gone.
+    /// Maximum time a file stays open. Matches the original's limit, and also applies when the source node is gone.
     private static let fileAgeMax = Duration.seconds(86_400)
 
-    /// Compresses the files that are closed, for about a second; the next call goes on.
+    /// Compresses closed files for about a second; the next call continues.
     ///
-    /// - Parameter time: Of a clock that can be trusted.
-    /// - Returns: Whether a copy has had new files since the last call.
+    /// - Parameter time: The current time, from a trusted clock.
+    /// - Returns: Whether any copy has had new files since the last call.
     package func pack(at time: Int64, isGone: (UInt64) -> Bool) throws -> Bool {
-        var hasNews = false
+        var hasNewFiles = false
         let deadline = ContinuousClock.now + .seconds(1)
         for copy in all {
-            let isOver = copy.chain.branch != nil || isGone(copy.chain.node)
-            let isUntidy = copy.state.withLock { state in
-                state.isUntidy || state.open.map { isOver || .now - $0.since > Self.fileAgeMax } == true
+            let hasEnded = copy.chain.branch != nil || isGone(copy.chain.node)
+            let needsPacking = copy.state.withLock { state in
+                state.needsPacking || state.open.map { hasEnded || .now - $0.since > Self.fileAgeMax } == true
             }
-            guard isUntidy else { continue }
-            hasNews = true
-            try copy.files.withLock { _ in
+            guard needsPacking else { continue }
+            hasNewFiles = true
+            try copy.filesLock.withLock { _ in
                 let open = copy.state.withLock { state in
-                    if let open = state.open, isOver || .now - open.since > Self.fileAgeMax { state.open = nil }
+                    if let open = state.open, hasEnded || .now - open.since > Self.fileAgeMax { state.open = nil }
                     return state.open?.first
                 }
                 for file in try copy.reader.files() where file.first != open && copy.directory.packedByteCount(of: file) == nil {
                     guard .now < deadline else { return }
                     try copy.directory.pack(file, with: .zstd, at: time)
                 }
-                copy.state.withLock { $0.isUntidy = false }
+                copy.state.withLock { $0.needsPacking = false }
             }
         }
-        return hasNews
+        return hasNewFiles
     }
 
-    /// Deletes files that are too old. While all copies together are too large, the largest loses its oldest file, so that a busy node pushes
-    /// out its own records before those of others.
+    /// Deletes expired files. Then, while the total size exceeds the limit, deletes the oldest file of the largest
+    /// copy, so that a busy node evicts its own records before those of other nodes.
     ///
-    /// - Parameters:
-    ///   - oldest: Files that were compressed before this time are too old.
-    ///   - announce: Called before the records of a chain go, with the reason.
-    /// - Returns: The bytes of the compressed files that are left.
+    /// - Parameter oldest: Files compressed before this time have expired.
+    /// - Parameter announce: Called with the range and the reason before a chain's records are deleted.
+    /// - Returns: The total size in bytes of the remaining compressed files.
     package func prune(toByteCount limit: Int, oldest: Int64, announce: (ChainID, ClosedRange<UInt64>, String) -> Void) throws -> Int {
-        var shelves = try all.map { try Shelf($0, isExact: false) }
-        var total: Int { shelves.reduce(0) { $0 + $1.byteCount } }
-        // Nobody shall have records deleted by padding a file.
-        if total > limit { shelves = try shelves.map { try Shelf($0.copy, isExact: true) } }
-        for index in shelves.indices {
-            while let file = shelves[index].next, try shelves[index].copy.directory.summary(of: file)?.packedAt ?? .max < oldest {
-                shelves[index].drop(for: "age")
+        var plans = try all.map { try PrunePlan($0, isExact: false) }
+        var total: Int { plans.reduce(0) { $0 + $1.byteCount } }
+        // Recount with authenticated sizes, so that padding a file cannot cause records to be deleted.
+        if total > limit { plans = try plans.map { try PrunePlan($0.copy, isExact: true) } }
+        for index in plans.indices {
+            while let file = plans[index].next, try plans[index].copy.directory.summary(of: file)?.packedAt ?? .max < oldest {
+                plans[index].drop(for: "age")
             }
         }
         while total > limit,
-            let index = shelves.indices.filter({ shelves[$0].next != nil }).max(by: { shelves[$0].byteCount < shelves[$1].byteCount })
+            let index = plans.indices.filter({ plans[$0].next != nil }).max(by: { plans[$0].byteCount < plans[$1].byteCount })
         {
-            shelves[index].drop(for: "size")
+            plans[index].drop(for: "size")
         }
-        for shelf in shelves { try shelf.delete(announce) }
+        for plan in plans { try plan.delete(announce) }
         return total
     }
 }
 
-/// The files of one copy, and those of them that are to go.
-private struct Shelf {
+/// The files of one copy, and which of them are to be deleted.
+private struct PrunePlan {
     let copy: TrailCopy
     private(set) var byteCount: Int
     private let head: ChainHead
-    /// Nil for the size of a file that is not compressed yet.
+    /// The remaining files, oldest first. The size is nil if a file is not compressed yet.
     private var files: ArraySlice<(file: TrailFile, byteCount: Int?)>
-    private var doomed: [TrailFile] = []
+    private var filesToDelete: [TrailFile] = []
     private var reason = ""
 
     init(_ copy: TrailCopy, isExact: Bool) throws {
         let (reader, directory) = (copy.reader, copy.directory)
-        // With those before the mark, which a crash has left.
+        // Includes files before the mark's first record, which a crash may have left.
         files = try directory.files(through: reader.head.count).map { file in
             (file, try directory.packedByteCount(of: file).map { isExact ? try directory.summary(of: file)?.fileByteCount ?? 0 : $0 })
         }[...]
         (self.copy, head, byteCount) = (copy, reader.head, files.reduce(0) { $0 + ($1.byteCount ?? 0) })
     }
 
-    /// The oldest file that is left, if it may be deleted.
+    /// The oldest remaining file, if it may be deleted.
     var next: TrailFile? { files.first.flatMap { $0.byteCount == nil ? nil : $0.file } }
 
     mutating func drop(for reason: String) {
         let (file, count) = files.removeFirst()
-        doomed.append(file)
+        filesToDelete.append(file)
         (byteCount, self.reason) = (byteCount - (count ?? 0), reason)
     }
 
     func delete(_ announce: (ChainID, ClosedRange<UInt64>, String) -> Void) throws {
-        guard let first = doomed.first?.first, let last = doomed.last?.last, first <= last else { return }
-        try copy.files.withLock { _ in
+        guard let first = filesToDelete.first?.first, let last = filesToDelete.last?.last, first <= last else { return }
+        try copy.filesLock.withLock { _ in
             // The copy may have branched meanwhile.
             guard try copy.reader.head(at: head.count) == head else { return }
             announce(copy.chain, first...last, reason)
-            // On a disk that is full, the files must make room for the mark.
-            let isMarked = (try? copy.update { $0.first = max($0.first, last + 1) }) != nil
-            try doomed.forEach(copy.directory.remove)
-            if !isMarked { try copy.update { $0.first = max($0.first, last + 1) } }
+            // If the disk is too full to write the mark first, delete the files and then write it again.
+            let isMarked = (try? copy.updateMark { $0.first = max($0.first, last + 1) }) != nil
+            try filesToDelete.forEach(copy.directory.remove)
+            if !isMarked { try copy.updateMark { $0.first = max($0.first, last + 1) } }
         }
     }
 }

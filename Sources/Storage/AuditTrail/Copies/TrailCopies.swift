@@ -5,40 +5,41 @@ internal import FoundationEssentials
 internal import Glibc
 internal import Synchronization
 
-/// All copies that one node holds, each in a folder of its own. Safe from any thread. What throws waits for the disk.
+/// All trail copies that one node holds, each in its own directory. Thread-safe. Throwing methods block on disk I/O.
 package final class TrailCopies: Sendable {
     package let path: String
     private let key: @Sendable (UInt64) -> HMACKey
     private let copies = Mutex<[ChainID: TrailCopy]>([:])
-    /// For each branch that was compared with the present chain of its node: whether that chain has its records again.
+    /// For each branch that was compared with its node's current chain: whether that chain contains the branch's
+    /// records again.
     private let restored = Mutex<[ChainID: Bool]>([:])
-    /// Held while a folder is opened or made.
-    private let opening = Mutex(())
+    /// Held while a copy's directory is opened or created.
+    private let openLock = Mutex(())
 
-    /// Touches no file.
+    /// Performs no I/O.
     ///
-    /// - Parameter key: Of a node's chain.
+    /// - Parameter key: Returns the HMAC key of a node's chain.
     package init(path: String, key: @escaping @Sendable (UInt64) -> HMACKey) { (self.path, self.key) = (path, key) }
 
     package var all: [TrailCopy] { copies.withLock { Array($0.values) } }
     package subscript(chain: ChainID) -> TrailCopy? { copies.withLock { $0[chain] } }
 
-    /// Those that have records, and none twice.
-    package func holdings(on holder: UInt64) -> [Holding] {
+    /// Describes the non-empty copies, omitting branches whose records are also in their node's current chain.
+    package func holdings(on holder: UInt64) -> [StoredChain] {
         all.filter { copy in restored.withLock { $0[copy.chain] } != true }.map { $0.holding(on: holder) }.filter { !$0.isEmpty }
     }
 
-    /// The chains that have a folder.
-    package func stored() throws -> [ChainID] {
+    /// The chains that have a directory on disk.
+    package func storedChains() throws -> [ChainID] {
         guard access(path, F_OK) == 0 || errno != ENOENT else { return [] }
         return try FileManager.default.contentsOfDirectory(atPath: path).compactMap(ChainID.init(folder:))
     }
 
-    /// An empty copy where there is none. It gets its folder with its first record.
+    /// Opens a chain's copy, or an empty one if none exists. The directory is created with the first record.
     ///
-    /// - Parameter anchored: How many records of the chain the cluster knows of.
+    /// - Parameter anchored: The number of the chain's records that the cluster has anchored.
     package func open(_ chain: ChainID, anchored: UInt64) throws -> TrailCopy {
-        try opening.withLock { _ in
+        try openLock.withLock { _ in
             if let copy = self[chain] { return copy }
             let copy = try TrailCopy(chain, path: "\(path)/\(chain.folder)", key: key(chain.node), anchored: chain.branch == nil ? anchored : .max)
             copies.withLock { $0[chain] = copy }
@@ -46,50 +47,50 @@ package final class TrailCopies: Sendable {
         }
     }
 
-    /// Makes the folder of all copies.
+    /// Creates the parent directory of all copies.
     ///
-    /// - Returns: The free bytes of its file system, and whether `other` lies on the same one.
+    /// - Returns: The free bytes on its file system, and whether `other` is on the same file system.
     package func prepare(beside other: String) throws -> (freeByteCount: Int, isShared: Bool) {
         if access(path, F_OK) != 0 { _ = try DurableFile.makeDirectory(path) }
-        var (space, own, theirs) = (statvfs(), stat(), stat())
+        var (space, own, otherStatus) = (statvfs(), stat(), stat())
         guard statvfs(path, &space) == 0, stat(path, &own) == 0 else { throw FileFailure(operation: .open, path: path, errno: errno) }
-        return (Int(space.f_bavail) * Int(space.f_frsize), stat(other, &theirs) != 0 || own.st_dev == theirs.st_dev)
+        return (Int(space.f_bavail) * Int(space.f_frsize), stat(other, &otherStatus) != 0 || own.st_dev == otherStatus.st_dev)
     }
 
     // MARK: Branches
 
-    /// For a source whose chain is another one behind `common`: the copy's records from there on become a branch, and the copy can follow the
-    /// source again. The branch is whole before the copy loses a file.
+    /// Handles a source whose chain diverges after `common`: moves the copy's later records to a branch, so that the
+    /// copy can follow the source again. The branch is complete before any file is removed from the copy.
     ///
-    /// - Parameter common: Nil if the chains have no known record in common.
-    /// - Returns: The branch, if there were such records.
+    /// - Parameter common: The last shared record, or nil if none is known.
+    /// - Returns: The branch, or nil if there were no later records.
     package func branch(_ copy: TrailCopy, after common: ChainHead?) throws -> TrailCopy? {
-        try copy.files.withLock { _ in
+        try copy.filesLock.withLock { _ in
             let (reader, directory) = (copy.reader, copy.directory)
             let first = max(reader.first, (common?.count ?? 0) + 1)
             let files = try reader.files().filter { $0.last >= first }
-            copy.state.withLock { ($0.open, $0.place, $0.isUntidy) = (nil, nil, true) }
-            let branch = first > reader.head.count || files.isEmpty ? nil : try keep(files, from: first, of: copy)
+            copy.state.withLock { ($0.open, $0.place, $0.needsPacking) = (nil, nil, true) }
+            let branch = first > reader.head.count || files.isEmpty ? nil : try saveAsBranch(files, from: first, of: copy)
             for file in files.reversed() {
                 if let common, file.first <= common.count {
                     try directory.put(try Self.bytes(of: file, through: common.count, in: directory), as: "records", first: file.first)
                 } else {
-                    for ending in TrailDirectory.endings { try DurableFile.remove(directory.path(file.first, ending)) }
+                    for fileExtension in TrailDirectory.fileExtensions { try DurableFile.remove(directory.path(file.first, fileExtension)) }
                 }
             }
             copy.state.withLock { ($0.head, $0.contradictsAnchor) = (common ?? .empty, false) }
-            try copy.update { ($0.first, $0.accepted) = (min($0.first, (common?.count ?? 0) + 1), $0.accepted.filter { $0 < first }) }
+            try copy.updateMark { ($0.first, $0.accepted) = (min($0.first, (common?.count ?? 0) + 1), $0.accepted.filter { $0 < first }) }
             try copy.readLastTime()
             restored.withLock { $0 = $0.filter { $0.key.node != copy.chain.node } }
             return branch
         }
     }
 
-    private func keep(_ files: [TrailFile], from first: UInt64, of copy: TrailCopy) throws -> TrailCopy {
+    private func saveAsBranch(_ files: [TrailFile], from first: UInt64, of copy: TrailCopy) throws -> TrailCopy {
         let (reader, node) = (copy.reader, copy.chain.node)
         var chain = ChainID(node: node, branchAt: try reader.head(at: first) ?? reader.head)
         if let other = self[chain] {
-            // The same branch has come from another holder, or a crash has cut the last attempt short.
+            // The same branch was already received from another holder, or a crash interrupted the last attempt.
             if try other.reader.head(at: reader.head.count) == reader.head { return other }
             chain = ChainID(node: node, branchAt: reader.head)
             if let other = self[chain], other.reader.head == reader.head { return other }
@@ -103,7 +104,7 @@ package final class TrailCopies: Sendable {
                 throw FileFailure(operation: .write, path: "\(draft.path)/\(name)", errno: errno)
             }
         }
-        try CopyMark(first: first, head: reader.head, accepted: copy.state.withLock { $0.mark.accepted }).write(in: draft)
+        try CopyMetadata(first: first, head: reader.head, accepted: copy.state.withLock { $0.mark.accepted }).write(in: draft)
         try DurableFile.rename(draft.path, to: "\(path)/\(chain.folder)")
         return try open(chain, anchored: .max)
     }
@@ -112,11 +113,12 @@ package final class TrailCopies: Sendable {
         let content = try directory.content(of: file)
         return content.bytes.withUnsafeBytes { bytes in
             let end = content.withReadableFrames(directory.key) { frames, _ in frames.last { $0.head.count <= last }?.range(in: bytes).upperBound }
-            return Array(bytes.prefix(end ?? FileContent.headByteCount))
+            return Array(bytes.prefix(end ?? FileContent.headerByteCount))
         }
     }
 
-    /// Finds the branches whose node has those records again, as after one start without the disk of its trail.
+    /// Finds branches whose records are in their node's chain again, for example after the node started once without
+    /// its trail disk.
     package func findRestoredBranches() throws {
         for branch in all where branch.chain.branch != nil && restored.withLock({ $0[branch.chain] }) == nil {
             guard let present = self[ChainID(node: branch.chain.node)]?.reader, case let lost = branch.reader, lost.head != .empty,

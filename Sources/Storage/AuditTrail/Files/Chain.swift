@@ -3,57 +3,59 @@ internal import ByteCodec
 internal import Crypto
 
 extension ChainHead {
-    /// With one more record: the first half of `HMAC-SHA-256(key, count | link | record)`.
+    /// Returns the head after appending `record`. The new link is the first half of `HMAC-SHA-256(key, count | link |
+    /// record)`.
     func adding(_ record: UnsafeRawBufferPointer, _ key: HMACKey) -> ChainHead {
         let digest = withUnsafeBytes(of: (count.bigEndian, link.high.bigEndian, link.low.bigEndian)) { key.authenticate($0.bytes, record.bytes) }
         return ChainHead(count: count + 1, link: digest.withUnsafeBytes { AuditID($0) })
     }
 }
 
-/// A record where it lies in a file: `length (4) | record | link (16) | line feed`. The last byte tells it from the zeros that follow.
-struct Frame {
-    static let extraByteCount = 21
+/// A view of one record in a file: `length (4) | record | link (16) | line feed`. The line feed distinguishes the frame
+/// from the zeros that follow it.
+struct RecordFrame {
+    static let overheadByteCount = 21
 
-    /// Of the chain that ends with it, as the file says.
+    /// The chain head at this record, as stored in the file (unverified).
     let head: ChainHead
-    /// The link that stands before it.
+    /// The link stored before this frame.
     let previous: AuditID
     let record: UnsafeRawBufferPointer
-    /// What ``previous`` was computed from.
-    var before: (link: AuditID, record: UnsafeRawBufferPointer)?
+    /// The link and record from which ``previous`` was computed.
+    var predecessor: (link: AuditID, record: UnsafeRawBufferPointer)?
 
     var time: Int64 { record.number(at: 0) }
     var request: AuditID { AuditID(record.part(from: 8)) }
-    var fields: FieldReader { FieldReader(rest: record.part(from: AuditRecord.headByteCount)) }
+    var fields: FieldReader { FieldReader(rest: record.part(from: AuditRecord.headerByteCount)) }
 
-    /// Of the chain before it, as the file says.
+    /// The chain head before this record, as stored in the file (unverified).
     var start: ChainHead { ChainHead(count: head.count - 1, link: previous) }
 
-    /// Whether its link follows from the link that stands before it.
-    func follows(_ key: HMACKey) -> Bool { start.adding(record, key) == head }
+    /// Whether this frame's link can be computed from the link stored before it.
+    func hasValidLink(_ key: HMACKey) -> Bool { start.adding(record, key) == head }
 
-    /// Where it lies in the bytes of its file.
+    /// The frame's range within the bytes of its file.
     func range(in bytes: UnsafeRawBufferPointer) -> Range<Int> {
         let offset = Int(bitPattern: record.baseAddress) - Int(bitPattern: bytes.baseAddress) - 4
-        return offset..<(offset + record.count + Self.extraByteCount)
+        return offset..<(offset + record.count + Self.overheadByteCount)
     }
 
-    /// Also if the link before it is damaged: that link is computed again.
-    func isGenuine(_ key: HMACKey) -> Bool {
-        if follows(key) { return true }
-        guard let before else { return false }
-        return ChainHead(count: head.count - 2, link: before.link).adding(before.record, key).adding(record, key) == head
+    /// Whether the record is unmodified. Tolerates damage to the preceding link by recomputing that link.
+    func isAuthentic(_ key: HMACKey) -> Bool {
+        if hasValidLink(key) { return true }
+        guard let predecessor else { return false }
+        return ChainHead(count: head.count - 2, link: predecessor.link).adding(predecessor.record, key).adding(record, key) == head
     }
 
-    /// The record and the link of a frame that begins with these bytes. Nil if no whole frame does.
+    /// Parses the frame at the start of `bytes`. Returns nil if there is no complete frame.
     static func parts(of bytes: UnsafeRawBufferPointer) -> (record: UnsafeRawBufferPointer, link: AuditID)? {
-        guard bytes.count > extraByteCount else { return nil }
+        guard bytes.count > overheadByteCount else { return nil }
         let count = Int(bytes.number(at: 0) as UInt32)
-        guard count >= AuditRecord.headByteCount, count + extraByteCount <= bytes.count, bytes[count + extraByteCount - 1] == 0x0A else { return nil }
+        guard count >= AuditRecord.headerByteCount, count + overheadByteCount <= bytes.count, bytes[count + overheadByteCount - 1] == 0x0A else { return nil }
         return (bytes.part(4, count), AuditID(bytes.part(from: 4 + count)))
     }
 
-    /// - Returns: The head with that record.
+    /// - Returns: The chain head after `record`.
     static func write(_ record: UnsafeRawBufferPointer, after head: ChainHead, _ key: HMACKey, to bytes: inout [UInt8]) -> ChainHead {
         bytes.write(field: record.bytes, length: .uint32)
         let next = head.adding(record, key)
@@ -63,27 +65,27 @@ struct Frame {
     }
 }
 
-/// What a file of records holds: `conclave-audit-1 | the link before its first record | frames`.
+/// The content of a record file: `conclave-audit-1 | the link before its first record | frames`.
 struct FileContent {
     private static let magic = Array("conclave-audit-1".utf8)
-    static let headByteCount = 32
+    static let headerByteCount = 32
 
     let file: TrailFile
     let bytes: [UInt8]
 
-    static func beginning(after head: ChainHead) -> [UInt8] {
+    static func header(after head: ChainHead) -> [UInt8] {
         var bytes = magic
         head.link.write(to: &bytes)
         return bytes
     }
 
-    /// What it says that it follows. Nil if it is no such file.
+    /// The chain head before the file's first record, according to the header. Nil if the header is invalid.
     var start: ChainHead? {
-        guard bytes.count >= Self.headByteCount, bytes.starts(with: Self.magic) else { return nil }
+        guard bytes.count >= Self.headerByteCount, bytes.starts(with: Self.magic) else { return nil }
         return ChainHead(count: file.first - 1, link: bytes.withUnsafeBytes { AuditID($0.part(from: Self.magic.count)) })
     }
 
-    /// Without the blocks of zeros at its end, which were reserved and not used.
+    /// The size without the trailing blocks of zeros, which were preallocated but not used.
     var usedByteCount: Int {
         var count = bytes.count
         let zeros = [UInt8](repeating: 0, count: 4_096)
@@ -95,25 +97,25 @@ struct FileContent {
         return count
     }
 
-    /// Lends the frames, as far as they are whole. Their links are not checked.
-    func withFrames<Result>(_ body: ([Frame]) -> Result) -> Result {
+    /// Calls `body` with the frames up to the first incomplete one. Their links are not verified.
+    func withFrames<Result>(_ body: ([RecordFrame]) -> Result) -> Result {
         bytes.withUnsafeBytes { bytes in
-            var (frames, previous) = ([Frame](), (start ?? .empty).link)
-            var rest = bytes.part(from: min(Self.headByteCount, bytes.count))
-            while case let number = file.first + UInt64(frames.count), number <= file.last, let (record, link) = Frame.parts(of: rest) {
+            var (frames, previous) = ([RecordFrame](), (start ?? .empty).link)
+            var rest = bytes.part(from: min(Self.headerByteCount, bytes.count))
+            while case let number = file.first + UInt64(frames.count), number <= file.last, let (record, link) = RecordFrame.parts(of: rest) {
                 let before = frames.last.map { ($0.previous, $0.record) }
-                frames.append(Frame(head: ChainHead(count: number, link: link), previous: previous, record: record, before: before))
+                frames.append(RecordFrame(head: ChainHead(count: number, link: link), previous: previous, record: record, predecessor: before))
                 previous = link
-                rest = rest.part(from: record.count + Frame.extraByteCount)
+                rest = rest.part(from: record.count + RecordFrame.overheadByteCount)
             }
             return body(frames)
         }
     }
 
-    /// Goes along the records for as long as each follows from the one before.
+    /// Visits records in order until a link fails to verify.
     ///
-    /// - Returns: The head at the last good one.
-    func follow(from start: ChainHead, _ key: HMACKey, _ visit: (Frame) -> Void = { _ in }) -> ChainHead {
+    /// - Returns: The head at the last valid record.
+    func verifyLinks(from start: ChainHead, _ key: HMACKey, _ visit: (RecordFrame) -> Void = { _ in }) -> ChainHead {
         withFrames { frames in
             var head = start
             for frame in frames {

@@ -1,35 +1,36 @@
 internal import AuditRecords
 internal import Crypto
 
-/// Reading on behind damage. A record's keyed hash covers its number, so a good record is recognized wherever it lies.
+/// Reads past damage. A record's HMAC covers its number, so an intact record can be recognized at any offset.
 extension FileContent {
-    /// How many numbers are tried in vain for one file. Enough for a hole as large as the file; a file without a good record takes no longer.
-    private static let triesMax = 200_000
-    private static let frameByteCountMin = Frame.extraByteCount + AuditRecord.headByteCount
-    /// What a disk writes whole or not at all.
+    /// Maximum failed guesses of a record number per file. Enough for a hole as large as the file, and bounds the time
+    /// spent on a file without any intact record.
+    private static let attemptsMax = 200_000
+    private static let frameByteCountMin = RecordFrame.overheadByteCount + AuditRecord.headerByteCount
+    /// The unit that a disk writes atomically.
     private static let sectorByteCount = 512
 
-    /// Lends the frames on both sides of any damage, with their right numbers. Their links may be unchecked.
+    /// Calls `body` with the correctly numbered frames on both sides of any damage. Their links may be unverified.
     ///
-    /// - Parameter body: Also gets whether records of the file are known to be missing among them.
-    func withReadableFrames<Result>(_ key: HMACKey, _ body: ([Frame], _ hasGaps: Bool) -> Result) -> Result {
+    /// - Parameter body: Also receives whether some of the file's records are known to be missing.
+    func withReadableFrames<Result>(_ key: HMACKey, _ body: ([RecordFrame], _ hasGaps: Bool) -> Result) -> Result {
         withFrames { frames in
-            // If the last one is in its place, all are.
-            if file.last < file.first || frames.last.map({ $0.head.count == file.last && $0.isGenuine(key) }) == true { return body(frames, false) }
-            return bytes.withUnsafeBytes { body(genuineFrames(in: $0, key).map(\.frame), true) }
+            // If the last frame is authentic under the expected number, all frames are numbered correctly.
+            if file.last < file.first || frames.last.map({ $0.head.count == file.last && $0.isAuthentic(key) }) == true { return body(frames, false) }
+            return bytes.withUnsafeBytes { body(authenticFrames(in: $0, key).map(\.frame), true) }
         }
     }
 
-    /// Where the chain goes on after a restart: at the last good record, unless a crash has torn the write that it is part of. Such a write has
-    /// sectors that are still empty, and was never confirmed.
+    /// Finds where the chain resumes after a restart: at the last intact record, unless that record is part of a write
+    /// torn by a crash. A torn write has sectors that are still empty, and was never acknowledged.
     ///
-    /// - Parameter anchored: So many records are known to have been on disk, so no crash has torn one of them.
+    /// - Parameter anchored: The number of records known to have been on disk; none of these can be torn.
     /// - Returns: The head, and the first damaged record before it.
-    func end(anchored: UInt64, _ key: HMACKey) -> (head: ChainHead, damaged: UInt64?) {
+    func recoverHead(anchored: UInt64, _ key: HMACKey) -> (head: ChainHead, damaged: UInt64?) {
         bytes.withUnsafeBytes { bytes in
             var head = start ?? ChainHead(count: file.first - 1, link: ChainHead.empty.link)
             var damaged: UInt64?
-            for (frame, gap) in genuineFrames(in: bytes, key) {
+            for (frame, gap) in authenticFrames(in: bytes, key) {
                 if head.count >= anchored, Self.hasEmptySector(gap, of: bytes) { break }
                 if frame.head.count > head.count + 1 { damaged = damaged ?? head.count + 1 }
                 head = frame.head
@@ -38,7 +39,8 @@ extension FileContent {
         }
     }
 
-    /// The first sector may begin with what was written before. A length begins with up to three zeros in any case.
+    /// Whether `gap` contains a zeroed sector. Only the part of the first sector inside the gap counts, since the rest
+    /// may hold earlier writes. Three zeros or fewer do not count, since a length field can start with them.
     private static func hasEmptySector(_ gap: Range<Int>, of bytes: UnsafeRawBufferPointer) -> Bool {
         stride(from: (gap.lowerBound / sectorByteCount + 1) * sectorByteCount, through: gap.upperBound, by: sectorByteCount).contains { end in
             let sector = bytes[max(gap.lowerBound, end - sectorByteCount)..<end]
@@ -46,31 +48,31 @@ extension FileContent {
         }
     }
 
-    /// Each with the bytes between it and the good one before.
-    private func genuineFrames(in bytes: UnsafeRawBufferPointer, _ key: HMACKey) -> [(frame: Frame, gap: Range<Int>)] {
-        var found: [(frame: Frame, gap: Range<Int>)] = []
-        var (gapStart, offset, triesLeft) = (Self.headByteCount, Self.headByteCount, Self.triesMax)
+    /// Returns the authentic frames, each with the byte range that separates it from the previous one.
+    private func authenticFrames(in bytes: UnsafeRawBufferPointer, _ key: HMACKey) -> [(frame: RecordFrame, gap: Range<Int>)] {
+        var found: [(frame: RecordFrame, gap: Range<Int>)] = []
+        var (gapStart, offset, attemptsLeft) = (Self.headerByteCount, Self.headerByteCount, Self.attemptsMax)
         let end = usedByteCount
-        func link(before offset: Int) -> AuditID { AuditID(bytes.part(from: offset - (offset == Self.headByteCount ? 16 : 17))) }
-        while offset < end, triesLeft > 0, case let last = found.last?.frame.head.count ?? file.first - 1, last < file.last {
-            guard let (record, stored) = Frame.parts(of: bytes.part(from: offset)) else {
+        func link(before offset: Int) -> AuditID { AuditID(bytes.part(from: offset - (offset == Self.headerByteCount ? 16 : 17))) }
+        while offset < end, attemptsLeft > 0, case let last = found.last?.frame.head.count ?? file.first - 1, last < file.last {
+            guard let (record, stored) = RecordFrame.parts(of: bytes.part(from: offset)) else {
                 offset += 1
                 continue
             }
             let gap = gapStart..<offset
-            let lost = gap.count < Self.frameByteCountMin ? nil : bytes.part(gapStart + 4, gap.count - Frame.extraByteCount)
+            let lost = gap.count < Self.frameByteCountMin ? nil : bytes.part(gapStart + 4, gap.count - RecordFrame.overheadByteCount)
             let before = lost.map { (link(before: gapStart), $0) }
             let numbers = (last + 1)...min(last + 1 + UInt64(gap.count / Self.frameByteCountMin), file.last)
             let previous = link(before: offset)
             let candidates = numbers.lazy.map { number in
-                Frame(head: ChainHead(count: number, link: stored), previous: previous, record: record, before: number == last + 2 ? before : nil)
+                RecordFrame(head: ChainHead(count: number, link: stored), previous: previous, record: record, predecessor: number == last + 2 ? before : nil)
             }
-            guard let frame = candidates.first(where: { $0.isGenuine(key) }) else {
-                (offset, triesLeft) = (offset + 1, triesLeft - numbers.count)
+            guard let frame = candidates.first(where: { $0.isAuthentic(key) }) else {
+                (offset, attemptsLeft) = (offset + 1, attemptsLeft - numbers.count)
                 continue
             }
             found.append((frame, gap))
-            offset += record.count + Frame.extraByteCount
+            offset += record.count + RecordFrame.overheadByteCount
             gapStart = offset
         }
         return found

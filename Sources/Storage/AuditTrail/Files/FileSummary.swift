@@ -2,33 +2,33 @@ internal import AuditRecords
 internal import ByteCodec
 internal import Crypto
 
-/// What stands before the compressed records of a file, so that a search opens only files in which it will find something.
+/// An index stored before a file's compressed records, so that a search can skip files without matches.
 struct FileSummary: Equatable {
-    /// When the file was compressed; its age counts from then.
+    /// When the file was compressed. Its retention age counts from this time.
     let packedAt: Int64
-    /// Of the compressed records.
+    /// The size of the compressed records.
     let streamByteCount: Int64
     private(set) var earliest = Int64.max
     private(set) var latest = Int64.min
-    /// Hashes of the texts of its indexed fields, four bytes each.
+    /// Hashes of the indexed fields' values, four bytes each.
     private var terms: [UInt8] = []
 
     init(of content: FileContent, streamByteCount: Int64, at time: Int64, _ key: HMACKey) {
         (packedAt, self.streamByteCount) = (time, streamByteCount)
         var found = Set<UInt32>()
         var last = [UnsafeRawBufferPointer?](repeating: nil, count: 256)
-        // Most terms come again and again: one of these spares the set its slow hash.
+        // Most terms repeat. This direct-mapped cache avoids the set's slow hashing for them.
         var recent = [UInt32?](repeating: nil, count: 4_096)
         var (earliest, latest) = (earliest, latest)
         let frameCount: Int = content.withFrames { $0.count }
         content.withReadableFrames(key) { frames, _ in
             // The summary of a damaged file matches every query, so that searches open the file and notice the damage.
-            if frames.count != frameCount || !frames.allSatisfy({ $0.isGenuine(key) }) { (earliest, latest) = (Int64.min, Int64.max) }
+            if frames.count != frameCount || !frames.allSatisfy({ $0.isAuthentic(key) }) { (earliest, latest) = (Int64.min, Int64.max) }
             for frame in frames {
                 let time = frame.time
                 (earliest, latest) = (min(earliest, time), max(latest, time))
                 frame.fields.forEachIndexed { field, text in
-                    // Many texts are those of the record before.
+                    // Many values are the same as in the previous record.
                     guard exchange(&last[Int(field)], with: text)?.equals(bytes: text) != true else { return }
                     let term = Self.hash(field, text)
                     if exchange(&recent[Int(term >> 20)], with: term) != term { found.insert(term) }
@@ -39,14 +39,14 @@ struct FileSummary: Equatable {
         for term in found.sorted() { terms.write(term) }
     }
 
-    /// About how long its file was made, whatever was added to it since.
+    /// The approximate size of the file when it was written, ignoring anything appended since.
     var fileByteCount: Int { Int(streamByteCount) + terms.count }
 
     func describes(_ content: FileContent, _ key: HMACKey) -> Bool {
         self == FileSummary(of: content, streamByteCount: streamByteCount, at: packedAt, key)
     }
 
-    func mayHave(_ term: AuditQuery.Term) -> Bool {
+    func mayContain(_ term: AuditQuery.Term) -> Bool {
         guard term.field.isIndexed, earliest != Int64.min else { return true }
         let wanted = Self.hash(term.field.rawValue, term.text.utf8)
         return terms.withUnsafeBytes { terms in (0..<(terms.count / 4)).contains { terms.number(at: 4 * $0) == wanted } }
@@ -57,7 +57,7 @@ struct FileSummary: Equatable {
         text.reduce((2_166_136_261 ^ UInt32(field)) &* 16_777_619) { ($0 ^ UInt32($1)) &* 16_777_619 }
     }
 
-    /// Behind a keyed hash: who could change a summary could hide records from searches, or have them deleted.
+    /// Prefixes the summary with an HMAC, since a forged summary could hide records from searches or get them deleted.
     func encode(for file: TrailFile, _ key: HMACKey) -> [UInt8] {
         var bytes: [UInt8] = []
         for number in [packedAt, earliest, latest, streamByteCount] { bytes.write(number) }
@@ -68,7 +68,7 @@ struct FileSummary: Equatable {
     init?(decoding bytes: [UInt8], for file: TrailFile, _ key: HMACKey) {
         let body = Array(bytes.dropFirst(Digest.byteCount))
         guard body.count >= 32, bytes.starts(with: Self.authenticator(body, file, key)) else { return nil }
-        func number(_ place: Int) -> Int64 { body.withUnsafeBytes { $0.number(at: 8 * place) } }
+        func number(_ index: Int) -> Int64 { body.withUnsafeBytes { $0.number(at: 8 * index) } }
         (packedAt, earliest, latest, streamByteCount, terms) = (number(0), number(1), number(2), number(3), Array(body.dropFirst(32)))
     }
 

@@ -1,31 +1,32 @@
 internal import CZlib
 internal import CZstd
 
-/// How a closed file is compressed. The raw value is what such a file begins with.
+/// The compression format of a closed file. The raw value is the file's magic prefix.
 package enum Packing: String, Sendable {
-    /// RFC 1950. What releases before 0.8.0 read.
+    /// RFC 1950. The format that releases before 0.8.0 read.
     case zlib = "conclave-packed1"
-    /// RFC 8878. It takes a quarter of the time, and gives smaller files.
+    /// RFC 8878. Takes a quarter of zlib's time and produces smaller files.
     case zstd = "conclave-packed2"
 
-    /// - Returns: Nil if there is no memory for it.
+    /// - Returns: The compressed bytes, or nil if memory runs out.
     func pack(_ plain: UnsafeRawBufferPointer) -> [UInt8]? {
-        let room = self == .zlib ? Int(compressBound(uLong(plain.count))) : ZSTD_compressBound(plain.count)
-        let stream = [UInt8](unsafeUninitializedCapacity: room) { buffer, count in
+        let capacity = self == .zlib ? Int(compressBound(uLong(plain.count))) : ZSTD_compressBound(plain.count)
+        let stream = [UInt8](unsafeUninitializedCapacity: capacity) { buffer, count in
             switch self {
             case .zlib:
-                var length = uLongf(room)
+                var length = uLongf(capacity)
                 let source = plain.baseAddress?.assumingMemoryBound(to: UInt8.self)
                 if compress2(buffer.baseAddress, &length, source, uLong(plain.count), Z_BEST_SPEED) == Z_OK { count = Int(length) }
             case .zstd:
-                let length = ZSTD_compress(buffer.baseAddress, room, plain.baseAddress, plain.count, 1)
+                let length = ZSTD_compress(buffer.baseAddress, capacity, plain.baseAddress, plain.count, 1)
                 if ZSTD_isError(length) == 0 { count = length }
             }
         }
         return stream.isEmpty ? nil : stream
     }
 
-    /// Of a damaged stream, as much as can be read. Whether that is all, and right, the chain says.
+    /// Decompresses as much as possible, even of a damaged stream. The hash chain shows whether the result is complete
+    /// and correct.
     func unpack(_ stream: [UInt8], byteCountMax: Int) -> [UInt8] {
         [UInt8](unsafeUninitializedCapacity: byteCountMax) { buffer, count in
             switch self {
@@ -41,7 +42,8 @@ package enum Packing: String, Sendable {
         }
     }
 
-    /// A call that fails gives nothing, so each gets one block: as many bytes as the call before has asked for (zstd.h, "Streaming decompression").
+    /// Decompresses one block per call, since a failing call produces no output. Each call gets the number of bytes
+    /// that the previous call requested (zstd.h, "Streaming decompression").
     private static func unpackBlocks(_ stream: UnsafeRawBufferPointer, to output: inout ZSTD_outBuffer) {
         guard let context = ZSTD_createDStream() else { return }
         defer { ZSTD_freeDStream(context) }

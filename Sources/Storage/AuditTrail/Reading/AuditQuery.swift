@@ -1,6 +1,6 @@
 package import AuditRecords
 
-/// Which records are wanted.
+/// A filter for audit records.
 package struct AuditQuery: Codable, Sendable {
     struct Term: Codable {
         let field: AuditField
@@ -12,40 +12,40 @@ package struct AuditQuery: Codable, Sendable {
         let pattern: TextPattern
     }
 
-    /// A record has a term of each.
+    /// A record must match at least one term of each clause.
     private var clauses: [[Term]] = []
-    /// The same. A file's summary knows whole texts only, so these exclude no file. A node of release 0.8.0 ignores them and answers with
-    /// more records, so whoever asks must check each record again.
+    /// Like `clauses`, but with wildcards. A file's summary indexes whole values only, so patterns cannot exclude a
+    /// file. A node of release 0.8.0 ignores them and returns more records, so the caller must check each record again.
     private var patterns: [[PatternTerm]]?
-    /// In milliseconds since 1970; both count.
+    /// The time range in milliseconds since 1970. Both bounds are inclusive.
     package var since = Int64.min
     package var until = Int64.max
     package var request: AuditID?
     package var link: AuditID?
-    /// A field that it has, whatever the text.
+    /// A field that the record must have, with any value.
     package var field: AuditField?
     package var isNewestFirst = false
 
     package init() {}
 
-    /// Only records that have one of these texts in one of these fields.
+    /// Restricts the query to records that have one of `texts` in one of `fields`.
     package mutating func require(_ texts: String..., in fields: AuditField...) {
         clauses.append(fields.flatMap { field in texts.map { Term(field: field, text: $0) } })
     }
 
-    /// Only records that have a text which matches one of these patterns, in its field.
+    /// Restricts the query to records in which at least one of the given fields matches its pattern.
     package mutating func require(anyOf choices: [(field: AuditField, pattern: TextPattern)]) {
         patterns = (patterns ?? []) + [choices.map { PatternTerm(field: $0.field, pattern: $0.pattern) }]
     }
 
-    /// Whether a record with these fields has the required texts.
+    /// Whether a record with these fields satisfies the required values and patterns.
     package func matches(_ fields: AuditFields) -> Bool { fields.bytes.withUnsafeBytes { matches(FieldReader(rest: $0)) } }
 
     func mayMatch(_ summary: FileSummary) -> Bool {
-        summary.latest >= since && summary.earliest <= until && clauses.allSatisfy { $0.contains(where: summary.mayHave) }
+        summary.latest >= since && summary.earliest <= until && clauses.allSatisfy { $0.contains(where: summary.mayContain) }
     }
 
-    func matches(_ frame: Frame) -> Bool {
+    func matches(_ frame: RecordFrame) -> Bool {
         guard frame.time >= since, frame.time <= until, request ?? frame.request == frame.request, link ?? frame.head.link == frame.head.link else {
             return false
         }

@@ -1,13 +1,13 @@
 internal import AuditRecords
 
-/// The trails of all nodes, as somebody reaches them.
+/// Access to the audit trails of all nodes.
 package protocol ClusterTrails: Sendable {
     /// The trails to search, by ``ChainID/key``.
     func nodes() throws -> [UInt64]
     func search(_ query: AuditQuery, on node: UInt64, from start: UInt64, limit: Int) async throws -> AuditPage
 }
 
-/// What several nodes find, merged by time. Each node's records keep their order.
+/// Searches the trails of several nodes and merges the results by time. Each node's records keep their order.
 package struct ClusterSearch {
     private struct Source {
         let node: UInt64
@@ -20,36 +20,36 @@ package struct ClusterSearch {
     private let query: AuditQuery
     private let pageSize: Int
     private var sources: [Source]
-    /// For each node, the first record that is too new.
+    /// For each node, the number of the first record to exclude as too new.
     package var ends: [UInt64: UInt64] = [:]
-    /// The nodes whose records are left out, and why.
+    /// The nodes whose records are omitted, with the reason.
     package private(set) var failures: [UInt64: String] = [:]
-    /// What is missing of nodes that were removed, in whole sentences.
+    /// Full sentences that describe the missing records of removed nodes.
     package private(set) var notes: [UInt64: String] = [:]
-    /// The nodes on which damaged records were passed over.
-    package private(set) var damaged: Set<UInt64> = []
+    /// The nodes on which damaged records were skipped.
+    package private(set) var damagedNodes: Set<UInt64> = []
 
-    /// - Parameter positions: Those of an earlier search, to go on with it.
+    /// - Parameter positions: The positions of an earlier search, to resume it.
     package init(_ query: AuditQuery, in trails: any ClusterTrails, from positions: [UInt64: UInt64] = [:], pageSize: Int) throws {
         (self.trails, self.query, self.pageSize) = (trails, query, pageSize)
         sources = try trails.nodes().map { Source(node: $0, next: positions[$0] ?? (query.isNewestFirst ? .max : 1)) }
     }
 
-    /// For each node, the first record that was not handed out or passed over.
+    /// For each node, the first record that has not been returned or skipped.
     package var positions: [UInt64: UInt64] { Dictionary(sources.map { ($0.node, $0.entries.first?.head.count ?? $0.next) }) { $1 } }
 
     package var isAtEnd: Bool { sources.allSatisfy { $0.isExhausted && $0.entries.isEmpty } }
 
-    /// Leaves out what is written from now on. For a search that begins with the oldest.
+    /// Excludes records written from now on. Use only with oldest-first searches.
     package mutating func endAtPresent() async {
         for source in sources { ends[source.node] = try? await trails.search(query, on: source.node, from: .max, limit: 1).next }
     }
 
-    /// - Returns: Nil at the end, and when the time is up.
+    /// - Returns: The next entry, or nil at the end or after the deadline.
     package mutating func next(before deadline: ContinuousClock.Instant? = nil) async -> AuditEntry? {
-        while case let dry = sources.indices.filter({ sources[$0].entries.isEmpty && !sources[$0].isExhausted }), !dry.isEmpty {
+        while case let drained = sources.indices.filter({ sources[$0].entries.isEmpty && !sources[$0].isExhausted }), !drained.isEmpty {
             if let deadline, .now > deadline { return nil }
-            await refill(dry)
+            await refill(drained)
         }
         let times = sources.indices.compactMap { index in sources[index].entries.first.map { ($0.record.time, index) } }
         guard let (_, index) = query.isNewestFirst ? times.max(by: <) : times.min(by: <) else { return nil }
@@ -64,7 +64,7 @@ package struct ClusterSearch {
             let node = sources[index].node
             do {
                 let page = try await answer.value
-                if page.hasDamage == true { damaged.insert(page.origin ?? node) }
+                if page.hasDamage == true { damagedNodes.insert(page.origin ?? node) }
                 if let gap = page.gap {
                     if gap.isFailure { failures[gap.node] = gap.text } else { notes[gap.node] = gap.text }
                 }

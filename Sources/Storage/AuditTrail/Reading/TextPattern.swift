@@ -1,7 +1,7 @@
-/// A text in which `*` stands for any bytes, and `?` for one.
+/// A glob pattern in which `*` matches any bytes and `?` matches one byte.
 package struct TextPattern: Codable, Sendable {
     private let bytes: [UInt8]
-    /// For the letters of ASCII.
+    /// Applies to ASCII letters only.
     private let ignoresCase: Bool
 
     package init(_ text: String, ignoresCase: Bool = false) {
@@ -13,7 +13,7 @@ package struct TextPattern: Codable, Sendable {
 
     package func matches(_ text: String) -> Bool { Array(text.utf8).withUnsafeBytes(matches) }
 
-    /// Only the last `*` is ever tried again, so there are at most as many steps as the lengths multiplied.
+    /// Backtracks only to the last `*`, so the number of steps is at most the product of the two lengths.
     func matches(_ text: UnsafeRawBufferPointer) -> Bool {
         var (next, position) = (0, 0)
         var star: (next: Int, position: Int)?

@@ -1,19 +1,19 @@
 internal import AuditRecords
 
-/// Sums over records.
+/// Usage counts aggregated from audit records.
 package struct AuditTally: ReadingStep {
     package enum Subject: Codable, Sendable {
-        /// Values that were handed out, by ``Reading``.
+        /// Counts secret values that were returned, by ``Reading``.
         case readings
-        /// Records, by ``Day``.
+        /// Counts records, by ``Day``.
         case calls
     }
 
     package struct Reading: Hashable, Codable, Sendable {
-        /// An ARN.
+        /// The secret's ARN.
         package let secret: String
         package let version: String
-        /// An ARN: of its role, for a session in one.
+        /// The caller's ARN, or the role's ARN for an assumed-role session.
         package let reader: String
     }
 
@@ -31,10 +31,10 @@ package struct AuditTally: ReadingStep {
 
     package fileprivate(set) var readings: [Reading: Sum] = [:]
     package fileprivate(set) var calls: [Day: Int] = [:]
-    /// The record to go on with; nil at the end.
+    /// The record number at which the next step starts; nil at the end.
     package fileprivate(set) var next: UInt64?
     package fileprivate(set) var end: UInt64?
-    /// Whether records were passed over. Nil from a node of release 0.8.0.
+    /// Whether damaged records were skipped. Nil from a node of release 0.8.0.
     package fileprivate(set) var hasDamage: Bool?
     package fileprivate(set) var hasAcceptedLoss: Bool?
     package var origin: UInt64?
@@ -42,17 +42,17 @@ package struct AuditTally: ReadingStep {
 
     package init() {}
 
-    package static var nothing: Self { Self() }
+    package static var empty: Self { Self() }
     package var isAtEnd: Bool { next == nil }
-    package mutating func goOn(at record: UInt64) { next = record }
-    package mutating func stay(at record: UInt64) {}
+    package mutating func resume(at record: UInt64) { next = record }
+    package mutating func clampCursor(at record: UInt64) {}
 
     package mutating func add(_ other: AuditTally) {
         readings.merge(other.readings, uniquingKeysWith: +)
         calls.merge(other.calls, uniquingKeysWith: +)
     }
 
-    fileprivate mutating func addReadings(of frame: Frame) {
+    fileprivate mutating func addReadings(of frame: RecordFrame) {
         var secret: UnsafeRawBufferPointer?
         for (field, text) in frame.fields {
             if field == .resource { secret = text }
@@ -70,10 +70,10 @@ extension Trail {
 }
 
 extension ChainReader {
-    /// So that a step fits into a message between nodes, with the longest names.
+    /// Keeps a step small enough for one message between nodes, even with the longest names.
     private static let rowsPerStepMax = 1_500
 
-    /// One step.
+    /// Runs one step of an aggregation.
     package func tally(_ subject: AuditTally.Subject, of query: AuditQuery, from start: UInt64) throws -> AuditTally {
         var tally = AuditTally()
         let end = try scan(query, from: start) { frame in

@@ -1,12 +1,13 @@
 internal import Synchronization
 
-/// Whether a node knows of damage in its own files. Whoever meets damage says so; only a check of all files takes that back.
+/// Tracks whether a node's own trail files are known to be damaged. Any code that encounters damage sets the flag; only
+/// a check of all files clears it.
 ///
-/// Safe from any thread.
+/// Thread-safe.
 package final class KnownDamage: Sendable {
     private struct State {
         var isKnown = false
-        var isNotedSinceCheckBegan = false
+        var isReportedSinceCheckBegan = false
         var isCheckWanted = true
         var acceptedLosses: Set<UInt64> = []
     }
@@ -14,26 +15,26 @@ package final class KnownDamage: Sendable {
     private let state = Mutex(State())
 
     package var isKnown: Bool { state.withLock { $0.isKnown } }
-    /// True before the first check, too.
+    /// Whether a check of all files is due. Also true before the first check.
     package var isCheckWanted: Bool { state.withLock { $0.isCheckWanted } }
     /// The first record of each loss that an operator has accepted. Empty before the first check has ended.
     var acceptedLosses: Set<UInt64> { state.withLock { $0.acceptedLosses } }
 
-    package func noteAccepted(lossesAt records: [UInt64]) { state.withLock { $0.acceptedLosses.formUnion(records) } }
+    package func recordAccepted(lossesAt records: [UInt64]) { state.withLock { $0.acceptedLosses.formUnion(records) } }
 
-    package func beginCheck() { state.withLock { ($0.isCheckWanted, $0.isNotedSinceCheckBegan) = (false, false) } }
+    package func beginCheck() { state.withLock { ($0.isCheckWanted, $0.isReportedSinceCheckBegan) = (false, false) } }
 
-    /// Damage that was met meanwhile may lie in a file which the check had passed.
-    package func endCheck(foundDamage: Bool) { state.withLock { $0.isKnown = foundDamage || $0.isNotedSinceCheckBegan } }
+    /// Damage reported during the check stays known, since it may be in a file that the check had already passed.
+    package func endCheck(foundDamage: Bool) { state.withLock { $0.isKnown = foundDamage || $0.isReportedSinceCheckBegan } }
 
-    func note() { state.withLock { ($0.isKnown, $0.isNotedSinceCheckBegan) = (true, true) } }
-    func askForCheck() { state.withLock { $0.isCheckWanted = true } }
+    func report() { state.withLock { ($0.isKnown, $0.isReportedSinceCheckBegan) = (true, true) } }
+    func requestCheck() { state.withLock { $0.isCheckWanted = true } }
 }
 
 extension Trail {
-    /// Call it wherever damage is met in this node's own files.
-    package func noteDamage() { damage.note() }
+    /// Call whenever damage is encountered in this node's own files.
+    package func reportDamage() { damage.report() }
 
-    /// Has all files checked soon: after a repair.
-    package func askForCheck() { damage.askForCheck() }
+    /// Schedules a check of all files, for use after a repair.
+    package func requestCheck() { damage.requestCheck() }
 }

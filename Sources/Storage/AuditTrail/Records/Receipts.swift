@@ -1,23 +1,26 @@
 package import AuditRecords
 internal import Synchronization
 
-/// Calls that have changed the state, and whose records are on disk. The next anchor names them, so the state need not keep their records.
+/// The request IDs of writes whose audit records are on disk. The next anchor lists them, so that the replicated state
+/// can drop their pending records.
 ///
-/// An anchor names the one before it, so only one is on its way at a time. A busy node sends one along with its writes as soon as it has a batch
-/// of receipts. The anchor of each second goes before those. A receipt may be lost: what stays in the state is looked for in the files.
+/// Each anchor refers to the previous one, so only one may be in flight. A busy node sends one along with its writes as
+/// soon as it has a batch of receipts. The once-per-second anchor takes priority over those. Losing a receipt is safe:
+/// records that stay pending in the state are looked up in the files.
 ///
-/// Safe from any thread.
+/// Thread-safe.
 package final class Receipts: Sendable {
     private struct State {
         var requests: [AuditID] = []
-        /// What the state has. Nil while that is not certain.
+        /// The anchor in the replicated state, or nil while that is uncertain.
         var anchored: ChainHead?
-        var isTaken = false
-        /// Whether somebody waits in ``takeTurn()``.
-        var isWanted = false
+        var isAnchorInFlight = false
+        /// Whether a task is waiting in ``beginAnchor()``.
+        var hasWaiter = false
     }
 
-    /// So many are worth an anchor. Fewer make more entries in the log; more leave more debts to be stored by a commit.
+    /// The number of receipts that justifies an anchor. Fewer would add log entries; more would leave more pending
+    /// records for a commit to store.
     static let batchCount = 64
     static let countMax = 4_096
 
@@ -27,31 +30,33 @@ package final class Receipts: Sendable {
         state.withLock { if $0.requests.count < Self.countMax { $0.requests.append(request) } }
     }
 
-    /// Read the trail's head after this, so that it covers their records.
+    /// Removes and returns all receipts. Read the trail's head afterwards, so that it covers their records.
     package func take() -> [AuditID] { state.withLock { exchange(&$0.requests, with: []) } }
 
-    /// The receipts and the turn, if they are enough and nothing is in the way. ``endTurn(at:)`` must follow.
+    /// Takes the receipts and the right to send an anchor, if there is a full batch, the last anchor is known, and no
+    /// other is in flight or waiting. A non-nil result must be followed by ``endAnchor(at:)``.
     package func takeBatch() -> (requests: [AuditID], anchored: ChainHead)? {
         state.withLock { state in
-            guard state.requests.count >= Self.batchCount, !state.isTaken, !state.isWanted, let anchored = state.anchored else { return nil }
-            state.isTaken = true
+            guard state.requests.count >= Self.batchCount, !state.isAnchorInFlight, !state.hasWaiter, let anchored = state.anchored else { return nil }
+            state.isAnchorInFlight = true
             return (exchange(&state.requests, with: []), anchored)
         }
     }
 
-    /// Waits until no anchor is on its way. One task at a time; ``endTurn(at:)`` must follow.
+    /// Waits until no anchor is in flight, and takes the right to send one. Call from one task at a time;
+    /// ``endAnchor(at:)`` must follow.
     ///
-    /// - Returns: The anchor that the state has, if that is certain.
-    package func takeTurn() async throws -> ChainHead? {
+    /// - Returns: The anchor in the replicated state, or nil if that is uncertain.
+    package func beginAnchor() async throws -> ChainHead? {
         while state.withLock({ state in
-            state.isWanted = exchange(&state.isTaken, with: true)
-            return state.isWanted
+            state.hasWaiter = exchange(&state.isAnchorInFlight, with: true)
+            return state.hasWaiter
         }) {
             try await Task.sleep(for: .milliseconds(5))
         }
         return state.withLock { $0.anchored }
     }
 
-    /// - Parameter anchored: What the state has now; nil if that is not certain.
-    package func endTurn(at anchored: ChainHead?) { state.withLock { ($0.anchored, $0.isTaken) = (anchored, false) } }
+    /// - Parameter anchored: The anchor now in the replicated state, or nil if that is uncertain.
+    package func endAnchor(at anchored: ChainHead?) { state.withLock { ($0.anchored, $0.isAnchorInFlight) = (anchored, false) } }
 }

@@ -1,36 +1,37 @@
 package import AuditRecords
 package import NIOCore
 
-/// The records of one event loop on their way to the trail. Those of one turn of the loop share the trail's lock, and its sync.
+/// Batches one event loop's audit records, so that those of one loop iteration share a single acquisition of the
+/// trail's lock and a single sync.
 ///
-/// Belongs to its event loop.
+/// Confined to its event loop.
 package final class RecordBatcher {
-    /// So many go without waiting for the end of the turn: the disk works while the loop does.
+    /// A batch of this size is sent before the iteration ends, so that the disk works in parallel with the loop.
     private static let countMax = 32
 
     private let trail: Trail
     private let eventLoop: any EventLoop
-    private var records = WaitingRecords()
+    private var records = QueuedRecords()
     private var written: EventLoopPromise<Bool>?
 
     package init(for trail: Trail, on eventLoop: any EventLoop) { (self.trail, self.eventLoop) = (trail, eventLoop) }
 
-    /// - Returns: Whether the record is on disk. It never fails.
+    /// - Returns: A future for whether the record reached the disk. The future never fails.
     package func append(_ record: AuditRecord) -> EventLoopFuture<Bool> {
         guard record.fields.bytes.count <= Trail.recordByteCountMax else { return trail.append(record, on: eventLoop) }
-        if written == nil { eventLoop.assumeIsolated().execute { self.send() } }
+        if written == nil { eventLoop.assumeIsolated().execute { self.flush() } }
         let promise = written ?? eventLoop.makePromise(of: Bool.self)
         written = promise
         records.append(record)
-        if records.count >= Self.countMax { send() }
+        if records.count >= Self.countMax { flush() }
         return promise.futureResult
     }
 
-    private func send() {
+    private func flush() {
         guard let promise = written.take() else { return }
-        let isTaken = trail.append(records, promising: promise)
+        let isAccepted = trail.append(records, promising: promise)
         records.removeAll()
-        if !isTaken { promise.succeed(false) }
+        if !isAccepted { promise.succeed(false) }
     }
 }
 

@@ -1,15 +1,16 @@
 package import Crypto
 
 extension Keyring {
-    /// The seals that this node's file is under.
+    /// The seals that protect this node's keyring file.
     package var seals: [Seal] { file.seals }
 
-    /// For a command on the node's machine: see ``SealedKeyring/open(root:)``.
+    /// The root key, for commands that run on the node's machine; see ``SealedKeyring/open(root:)``.
     package var rootKeyForOperator: SecretBytes { root }
 
-    /// Writes the file under other seals, in a form that releases before 0.6.0 do not read.
+    /// Rewrites the file with a new list of seals, in a format that releases before 0.6.0 cannot read.
     ///
-    /// - Throws: ``KeyringError/file(_:)`` if it cannot be written, or no seal would be left. Nothing is changed then.
+    /// - Throws: ``KeyringError/file(_:)`` if the file cannot be written or no seal would remain. Nothing is changed in
+    ///   that case.
     package func changeSeals(at path: String, _ changed: ([Seal]) -> [Seal]) throws(KeyringError) {
         try change(at: path) { file, root throws(KeyringError) in
             let seals = changed(file.seals)
@@ -18,9 +19,10 @@ extension Keyring {
         }
     }
 
-    /// Writes the file of a node that is made from a snapshot. It keeps the shared seals, and of the old nodes' own the one that has opened it.
+    /// Writes the keyring file of a node restored from a snapshot. Keeps the shared seals and, of the old per-node
+    /// seals, only the one that opened the keyring.
     ///
-    /// - Parameter isFirst: Whether the key is in the new node's `seal-key-file`.
+    /// - Parameter isFirst: Whether `key` is in the new node's `seal-key-file`.
     package func write(to path: String, restoredWith key: SealKey, isFirst: Bool) throws(KeyringError) {
         guard file.sealKind == SealSlots.kind else { return try write(to: path) }
         let used = isFirst ? Seal(.first, recipient: key.recipient) : seals.first { $0.recipient == key.recipient && !$0.label.isShared }

@@ -1,4 +1,4 @@
-/// The root key under the seal of one node, as it lies in that node's keyring file. Worth nothing without the key of the seal.
+/// The root key encrypted under one node's seals, as stored in that node's keyring file. Unusable without a seal key.
 package struct RootSeal: Hashable, Codable, Sendable {
     /// See ``KeyringFile``.
     package var kind: String
@@ -11,10 +11,10 @@ package struct RootSeal: Hashable, Codable, Sendable {
 }
 
 extension Keyring {
-    /// That of the node whose file was opened.
+    /// The sealed root key of the node whose file was opened.
     package var rootSeal: RootSeal { RootSeal(kind: file.sealKind, wrappedKey: file.sealedRootKey) }
 
-    /// The root key under any seals.
+    /// Encrypts the root key under the given seals.
     package func rootSeal(under seals: [Seal]) -> RootSeal {
         let keys = keys
         var file = keys.file
@@ -22,12 +22,13 @@ extension Keyring {
         return RootSeal(kind: file.sealKind, wrappedKey: file.sealedRootKey)
     }
 
-    /// False for seals of another root key. One of the first form cannot be judged without its key.
-    package func fits(_ seal: RootSeal) -> Bool {
+    /// Returns false if `seal` holds a different root key. The single-seal format cannot be checked without its key, so
+    /// it always passes.
+    package func matchesRootKey(_ seal: RootSeal) -> Bool {
         seal.kind != SealSlots.kind || (try? SealedKeyring(encoded(under: seal), from: "").open(root: root)) != nil
     }
 
-    /// The keyring file of another node of the cluster: the keys are the same on each, and only the seal differs.
+    /// Returns the keyring file for another node of the cluster. All nodes have the same keys; only the seal differs.
     package func encoded(under seal: RootSeal) -> [UInt8] {
         var file = file
         file.sealKind = seal.kind

@@ -1,6 +1,6 @@
-/// One way to the root key. A node may have several, and any one of them opens it.
+/// One way to unlock the root key. A node may have several seals, and any one of them is enough.
 package struct Seal: Hashable, Codable, Sendable {
-    /// Most seals of a node's own, and most that all nodes share.
+    /// Maximum number of per-node seals, and separately of shared seals.
     package static let countMax = 8
 
     package var label: SealLabel
@@ -12,20 +12,21 @@ package struct Seal: Hashable, Codable, Sendable {
     }
 }
 
-/// What can be read of a seal while the keyring is closed. Holds no secret.
+/// The part of a seal that is readable while the keyring is sealed. Contains no secrets.
 package struct SealLabel: Hashable, Codable, Sendable {
-    /// The seal that every node begins with.
+    /// The initial seal of every node.
     package static let first = SealLabel(name: "file", source: .file(path: nil))
 
     /// Where the ``SealKey`` comes from.
     package enum Source: Hashable, Codable, Sendable {
-        /// Without a path, the file that the node's settings name.
+        /// A key file. A nil path means the file named in the node's settings.
         case file(path: String?)
-        /// A file that systemd gives to the service.
+        /// A systemd credential.
         case credential(name: String)
         case shares(ShareSet)
         case kms(ExternalKey, ciphertext: [UInt8])
-        /// What a key that only one TPM can load agrees on with a public key. Both are in PEM.
+        /// The result of a key agreement between `key`, which only one TPM can load, and the public key `peer`. Both
+        /// are in PEM format.
         case tpm(key: String, peer: String)
     }
 
@@ -47,7 +48,7 @@ package struct SealLabel: Hashable, Codable, Sendable {
         }
     }
 
-    /// Whether all nodes have it. The others belong to one machine.
+    /// Whether all nodes share this seal. Other seals are specific to one machine.
     package var isShared: Bool {
         switch source {
         case .shares, .kms: true
@@ -58,14 +59,14 @@ package struct SealLabel: Hashable, Codable, Sendable {
     package var shareSet: ShareSet? { if case .shares(let set) = source { set } else { nil } }
 }
 
-/// A key of a service that speaks the API of AWS KMS.
+/// A key in an external service that implements the AWS KMS API.
 package struct ExternalKey: Hashable, Codable, Sendable {
     package var endpoint: String
     package var region: String
     package var keyID: String
-    /// Nil for the key in the process's variables.
+    /// If nil, the access key comes from the process's environment variables.
     package var credentialsFile: String?
-    /// Nil for what the system trusts.
+    /// The file of trusted CA certificates. If nil, the system's trust store is used.
     package var authoritiesFile: String?
 
     package init(endpoint: String, region: String, keyID: String, credentialsFile: String?, authoritiesFile: String?) {

@@ -1,6 +1,6 @@
 package import ByteCodec
 
-/// Seals in a keyring file, in the log and in the state: name, kind, what the kind has, recipient.
+/// Encodes seals for keyring files, the log and the state: name, kind, kind-specific fields, recipient.
 extension ByteWriter {
     package mutating func write(_ seal: Seal) {
         write(seal.label)

@@ -2,9 +2,10 @@ package import Crypto
 internal import Files
 internal import Glibc
 
-/// The 32 bytes that a seal guards: they lie in a file, are split into shares, or are given out by a KMS or a TPM.
+/// The 32-byte key that a seal protects. It is stored in a file, split into shares, or provided by a KMS or a TPM.
 ///
-/// They yield a key pair. So a new root key can be put under a seal that is not at hand: see ``SealRecipient``.
+/// A key pair is derived from it, so a new root key can be encrypted for a seal whose key is not available; see
+/// ``SealRecipient``.
 package struct SealKey: Sendable {
     /// Length of the key, in bytes.
     package static let keyByteCount = 32
@@ -14,7 +15,7 @@ package struct SealKey: Sendable {
 
     /// Reads the key file.
     ///
-    /// - Throws: ``KeyringError/file(_:)`` if it is missing, open to others or not 32 bytes long.
+    /// - Throws: ``KeyringError/file(_:)`` if the file is missing, accessible to other users or not 32 bytes long.
     package init(keyFile path: String) throws(KeyringError) {
         guard PrivateFile.exists(path) || errno != ENOENT else {
             throw .file("cannot open '\(path)': \(String(cString: strerror(ENOENT))); name the file of the seal key with --seal-key-file")
@@ -26,16 +27,16 @@ package struct SealKey: Sendable {
 
     package static func random() -> SealKey { SealKey(key: .random(count: keyByteCount)) }
 
-    var privateHalf: SecretBytes { key.messageKey(.sealPair, salt: RawSpan()) }
+    var privateKey: SecretBytes { key.messageKey(.sealPair, salt: RawSpan()) }
 
     package init(key: SecretBytes) {
         secret = key
         self.key = WrappingKey(reference: "seal/file", key: key, cluster: "")
     }
 
-    /// Makes a new key file of mode 0600, unless there is a file of that name. So two who begin at once come to have one key.
+    /// Creates a key file with mode 0600 unless it already exists, so that concurrent callers end up with the same key.
     ///
-    /// - Returns: Whether it was made.
+    /// - Returns: Whether the file was created.
     @discardableResult
     package static func createKeyFile(at path: String) throws(KeyringError) -> Bool {
         do throws(FileFailure) {
@@ -47,12 +48,13 @@ package struct SealKey: Sendable {
         }
     }
 
-    /// Encrypts under the key itself; `context` is authenticated.
+    /// Encrypts symmetrically under this key, authenticating `context`.
     package func wrap(_ rootKey: SecretBytes, context: [UInt8]) -> [UInt8] {
         MessageWrap.seal(rootKey.bytes, under: key, cluster: "", purpose: .rootKey) { $0.append(context.span.bytes) }
     }
 
-    /// - Throws: ``KeyringError/wrongSeal`` unless ``wrap(_:context:)`` made it with this key and context.
+    /// - Throws: ``KeyringError/wrongSeal`` unless `wrapped` was made by ``wrap(_:context:)`` with this key and
+    ///   context.
     package func unwrap(_ wrapped: [UInt8], context: [UInt8]) throws(KeyringError) -> SecretBytes {
         do throws(KeyringError) {
             return try MessageWrap.open(wrapped.span.bytes, cluster: "", purpose: .rootKey, find: { $0 == key.reference ? key : nil }) {

@@ -1,21 +1,22 @@
 package import Crypto
 
-/// The public half of a ``SealKey``. It encrypts as a recipient of age does:
+/// The public key derived from a ``SealKey``. Encrypts like an X25519 recipient of the age file format:
 ///
-///     public half of a new pair (32) | the secret, wrapped under HKDF-SHA-256(X25519 of both pairs, salt: both public halves)
+///     ephemeral public key (32) | the secret, wrapped under HKDF-SHA-256(X25519 of both pairs, salt: both public keys)
 ///
-/// It lies on no disk in the clear. So a stranger can neither make a keyring that a seal opens, nor has he a point of the curve to attack.
+/// The public key is never stored unencrypted, so an attacker can neither forge a keyring that a seal opens nor obtain
+/// a curve point to attack.
 package struct SealRecipient: Hashable, Codable, Sendable {
     let bytes: [UInt8]
 
-    /// Whether it can be the half of a key. To be asked of one that comes from outside.
-    package var isValid: Bool { X25519.sharedSecret(SealKey.random().privateHalf, bytes) != nil }
+    /// Whether the bytes are a usable public key. Check this for any recipient from untrusted input.
+    package var isValid: Bool { X25519.sharedSecret(SealKey.random().privateKey, bytes) != nil }
 
-    /// Nobody can decrypt what is made for a recipient that is not valid.
+    /// Returns an empty, undecryptable result if the recipient is not valid.
     package func encrypt(_ secret: SecretBytes, context: [UInt8]) -> [UInt8] {
-        let pair = SealKey.random()
-        let sender = pair.recipient.bytes
-        guard let shared = X25519.sharedSecret(pair.privateHalf, bytes) else { return [] }
+        let ephemeral = SealKey.random()
+        let sender = ephemeral.recipient.bytes
+        guard let shared = X25519.sharedSecret(ephemeral.privateKey, bytes) else { return [] }
         return sender + messageKey(shared, from: sender).wrap(secret, context: context)
     }
 
@@ -27,12 +28,13 @@ package struct SealRecipient: Hashable, Codable, Sendable {
 }
 
 extension SealKey {
-    package var recipient: SealRecipient { SealRecipient(bytes: X25519.publicKey(of: privateHalf)) }
+    package var recipient: SealRecipient { SealRecipient(bytes: X25519.publicKey(of: privateKey)) }
 
-    /// - Throws: ``KeyringError/wrongSeal`` unless it was encrypted to this key's ``recipient`` with that context.
+    /// - Throws: ``KeyringError/wrongSeal`` unless `message` was encrypted to this key's ``recipient`` with this
+    ///   context.
     package func decrypt(_ message: [UInt8], context: [UInt8]) throws(KeyringError) -> SecretBytes {
         let sender = Array(message.prefix(X25519.keyByteCount))
-        guard let shared = X25519.sharedSecret(privateHalf, sender) else { throw .wrongSeal }
+        guard let shared = X25519.sharedSecret(privateKey, sender) else { throw .wrongSeal }
         return try recipient.messageKey(shared, from: sender).unwrap(Array(message.dropFirst(sender.count)), context: context)
     }
 }

@@ -1,13 +1,14 @@
 internal import ByteCodec
 internal import Crypto
 
-/// The root key under several seals, as ``KeyringFile/sealedRootKey`` holds it.
+/// The root key encrypted under several seals, as stored in ``KeyringFile/sealedRootKey``.
 ///
 ///     number of slots | (label | root key, encrypted to the seal's recipient) ... | the recipients, under the root key
 ///
-/// The last field authenticates all slots: nobody without the root key can put in a seal of his own and wait for the next rotation.
+/// The last field authenticates all slots, so an attacker without the root key cannot add a seal and wait for the next
+/// rotation.
 struct SealSlots {
-    /// As ``KeyringFile/sealKind``.
+    /// The value of ``KeyringFile/sealKind`` for this format.
     static let kind = "several"
 
     let slots: [(label: SealLabel, root: [UInt8])]
@@ -36,7 +37,7 @@ struct SealSlots {
         throw .wrongSeal
     }
 
-    /// - Throws: ``KeyringError/notAuthentic`` if anything was altered, or the root key is another.
+    /// - Throws: ``KeyringError/notAuthentic`` if anything was altered or the root key is wrong.
     func seals(root: SecretBytes) throws(KeyringError) -> [Seal] {
         let (key, bound) = (Self.key(root), encodedSlots)
         let list = try MessageWrap.open(recipients.span.bytes, cluster: "", purpose: .sealList, find: { $0 == key.reference ? key : nil }) {
@@ -64,21 +65,21 @@ struct SealSlots {
 }
 
 extension KeyringFile {
-    /// Puts the root key under a node's first seal, in the form that every release reads.
+    /// Encrypts the root key under a node's initial seal, in the format that every release can read.
     mutating func seal(_ root: SecretBytes, underFirst key: SealKey) {
         sealKind = SealLabel.first.kind
         sealedRootKey = key.wrap(root, context: sealContext)
         seals = [Seal(.first, recipient: key.recipient)]
     }
 
-    /// Puts the root key under these seals and no others. Releases before 0.6.0 do not read that.
+    /// Encrypts the root key under exactly these seals, in a format that releases before 0.6.0 cannot read.
     mutating func seal(_ root: SecretBytes, under seals: [Seal]) {
         sealKind = SealSlots.kind
         sealedRootKey = SealSlots(seals, root: root, context: sealContext).encode()
         self.seals = seals
     }
 
-    /// The file for a new root key, under the same seals. None of them need be at hand.
+    /// Returns the file with a new root key under the same seals. No seal key needs to be available.
     func replacing(root: SecretBytes, rootKeyID: String, keys: [Key]) -> KeyringFile {
         var file = self
         file.rootKeyID = rootKeyID

@@ -1,7 +1,7 @@
 internal import ByteCodec
 package import Crypto
 
-/// A keyring file that is read and not opened. Nothing in it is known to be authentic.
+/// A keyring file that has been parsed but not decrypted. Its contents are not authenticated yet.
 package struct SealedKeyring: Sendable {
     private let file: KeyringFile
     private let slots: SealSlots?
@@ -9,7 +9,7 @@ package struct SealedKeyring: Sendable {
     /// - Throws: ``KeyringError/file(_:)`` for a missing, foreign or damaged file.
     package init(path: String) throws(KeyringError) { try self.init(try PrivateFile.read(path).withUnsafeBytes { [UInt8]($0) }, from: path) }
 
-    /// The same with the bytes of such a file; `path` says where they come from.
+    /// Parses the bytes of a keyring file. `path` is used in error messages.
     package init(_ bytes: [UInt8], from path: String) throws(KeyringError) {
         let unknown = KeyringError.file("'\(path)' is not a keyring of this version of conclave")
         guard let file = KeyringFile(decoding: bytes) else { throw unknown }
@@ -28,7 +28,8 @@ package struct SealedKeyring: Sendable {
 
     package func hasRootKey(of keyring: Keyring) -> Bool { file.rootKeyID == keyring.file.rootKeyID }
 
-    /// - Throws: ``KeyringError/wrongSeal`` unless the key is that of one of its seals; ``KeyringError/notAuthentic`` for an altered file.
+    /// - Throws: ``KeyringError/wrongSeal`` unless the key belongs to one of the file's seals;
+    ///   ``KeyringError/notAuthentic`` for an altered file.
     package func open(with key: SealKey) throws(KeyringError) -> Keyring {
         if let slots { return try open(root: try slots.root(with: key, context: file.sealContext)) }
         var file = file
@@ -36,7 +37,7 @@ package struct SealedKeyring: Sendable {
         return try Keyring(file, root: try key.unwrap(file.sealedRootKey, context: file.sealContext))
     }
 
-    /// Opens a file of several seals with ``Keyring/rootKeyForOperator``.
+    /// Opens a file in the multi-seal format with ``Keyring/rootKeyForOperator``.
     package func open(root: SecretBytes) throws(KeyringError) -> Keyring {
         guard let slots else { throw .wrongSeal }
         var file = file

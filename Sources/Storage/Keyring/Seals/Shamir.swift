@@ -2,18 +2,20 @@ internal import Crypto
 
 /// Shamir's secret sharing, byte by byte, in the field of AES: GF(2^8) modulo x^8 + x^4 + x^3 + x + 1.
 ///
-/// No table and no branch depends on a secret: tables of logarithms give shares away through the cache (CVE-2023-25000).
+/// No table lookup or branch depends on a secret, since logarithm tables leak shares through cache timing
+/// (CVE-2023-25000).
 enum Shamir {
     /// The polynomial's value at `x`. The first coefficient is the secret.
     static func evaluate(_ coefficients: [SecretBytes], at x: UInt8) -> SecretBytes {
         sum(coefficients, weights: sequence(first: 1) { multiply($0, x) })
     }
 
-    /// The value at 0 of the polynomial through these points, by Lagrange's formula. No two have the same `x`.
+    /// Computes the value at 0 of the polynomial through these points, by Lagrange interpolation. The `x` values must
+    /// be distinct.
     static func combine(_ points: [(x: UInt8, y: SecretBytes)]) -> SecretBytes {
-        let places = points.map(\.x)
-        let weights = places.map { own in
-            places.filter { $0 != own }.reduce(UInt8(1)) { weight, other in multiply(weight, multiply(other, inverse(other ^ own))) }
+        let xValues = points.map(\.x)
+        let weights = xValues.map { own in
+            xValues.filter { $0 != own }.reduce(UInt8(1)) { weight, other in multiply(weight, multiply(other, inverse(other ^ own))) }
         }
         return sum(points.map(\.y), weights: weights)
     }
@@ -37,7 +39,7 @@ enum Shamir {
         return product
     }
 
-    /// The 254th power: 2 + 4 + ... + 128.
+    /// Computes the multiplicative inverse as the 254th power (254 = 2 + 4 + ... + 128).
     static func inverse(_ value: UInt8) -> UInt8 {
         var (result, square) = (UInt8(1), value)
         for _ in 1..<8 {

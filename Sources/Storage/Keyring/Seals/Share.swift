@@ -1,20 +1,21 @@
 package import Crypto
 
-/// What one person holds of a ``SealKey``.
+/// One person's Shamir share of a ``SealKey``.
 ///
 ///     "conclave-share-v1" | number (1), value (32) and the beginning of their SHA-256 (2), in Crockford's Base32, in groups of four
 ///
-/// It is made for paper: case, blanks and hyphens do not count, and O, I and L are read as the digits that they look like.
+/// The format is designed for paper: case, spaces and hyphens are ignored, and O, I and L are read as the digits they
+/// resemble.
 package struct Share: Sendable {
     private static let prefix = Array("conclave-share-v1".utf8)
     private static let alphabet = Array("0123456789ABCDEFGHJKMNPQRSTVWXYZ".utf8)
     private static let pointByteCount = 1 + SealKey.keyByteCount
     static let characterCount = (pointByteCount + 2) * 8 / 5
 
-    /// Number and value.
+    /// The share's number followed by its value.
     private let point: SecretBytes
 
-    /// From 1 on.
+    /// The share's number, starting at 1.
     package var number: UInt8 { point.withUnsafeBytes { $0[0] } }
     var value: SecretBytes { SecretBytes(copying: point.bytes.extracting(1..<point.count)) }
     var hash: [UInt8] { SHA256.hash(point.bytes).bytes }
@@ -26,7 +27,7 @@ package struct Share: Sendable {
         }
     }
 
-    /// Reads a line. The prefix may be left out, and what stands before it is passed over.
+    /// Parses a line. The prefix is optional, and any text before it is skipped.
     package init(text: SecretBytes) throws(ShareError) {
         var digits: [UInt8] = []
         digits.reserveCapacity(text.count)
@@ -36,8 +37,8 @@ package struct Share: Sendable {
         guard digits.count - start == Self.characterCount else { throw .length(digits.count - start) }
         let bytes = digits[start...].withUnsafeBytes { Self.regroup($0, from: 5, to: 8) }
         point = SecretBytes(copying: bytes.bytes.extracting(0..<Self.pointByteCount))
-        let check = hash.prefix(2)
-        guard bytes.withUnsafeBytes({ $0.suffix(2).elementsEqual(check) }) else { throw .mistyped }
+        let checksum = hash.prefix(2)
+        guard bytes.withUnsafeBytes({ $0.suffix(2).elementsEqual(checksum) }) else { throw .mistyped }
     }
 
     package var text: SecretBytes {
@@ -63,31 +64,31 @@ package struct Share: Sendable {
         }
     }
 
-    /// The same bits, in groups of another width.
+    /// Repacks the bits into groups of a different width.
     private static func regroup(_ groups: UnsafeRawBufferPointer, from old: Int, to new: Int) -> SecretBytes {
         SecretBytes(count: groups.count * old / new) { result in
-            for place in 0..<groups.count * old {
-                let shift: Int = old - 1 - place % old
-                let bit: UInt8 = (groups[place / old] >> shift) & 1
-                result[place / new] = (result[place / new] << 1) | bit
+            for bitIndex in 0..<groups.count * old {
+                let shift: Int = old - 1 - bitIndex % old
+                let bit: UInt8 = (groups[bitIndex / old] >> shift) & 1
+                result[bitIndex / new] = (result[bitIndex / new] << 1) | bit
             }
         }
     }
 }
 
-/// Why a share does not count.
+/// The reason that a share was rejected.
 package enum ShareError: Error, Equatable, CustomStringConvertible {
     case length(Int)
     case mistyped
-    case foreign
+    case wrongShareSet
     case repeated(number: UInt8)
 
     package var description: String {
         switch self {
         case .length(let count):
-            "a share has \(Share.characterCount) letters and digits behind 'conclave-share-v1', and this has \(count); enter it on one line"
+            "a share has \(Share.characterCount) letters and digits after 'conclave-share-v1', and this has \(count); enter it on one line"
         case .mistyped: "the share has a wrong character; compare it with the original"
-        case .foreign: "the share is typed correctly, but is of another set: of another cluster, or of a seal that these keys are not under"
+        case .wrongShareSet: "the share is typed correctly, but belongs to another cluster or to a seal that does not protect these keys"
         case .repeated(let number): "share \(number) was entered already; enter another one"
         }
     }

@@ -1,10 +1,10 @@
 internal import Crypto
 
-/// What is known of the shares of one key: enough to judge each by itself, and nothing that helps to guess one.
+/// Public data about one key's shares: enough to validate each share on its own, but no help in guessing one.
 package struct ShareSet: Hashable, Codable, Sendable {
     package static let countMax = 255
 
-    /// How many give the key.
+    /// The number of shares needed to reconstruct the key.
     package let threshold: UInt8
     let hashes: [[UInt8]]
 
@@ -19,12 +19,12 @@ package struct ShareSet: Hashable, Codable, Sendable {
     }
 }
 
-/// Takes shares until those of one seal give its key. A share that is refused changes nothing.
+/// Collects shares until one seal's threshold is reached. A rejected share changes nothing.
 package struct ShareCollector: Sendable {
-    /// How far the seal of the last share is.
+    /// The progress of the seal that the last share belongs to.
     package struct Progress: Equatable, Codable, Sendable {
         package var seal: String
-        /// The numbers of its shares.
+        /// The numbers of the shares entered for this seal.
         package var entered: [UInt8]
         package var threshold: UInt8
     }
@@ -38,7 +38,7 @@ package struct ShareCollector: Sendable {
 
     package mutating func add(_ share: Share) throws(ShareError) {
         let hash = share.hash
-        guard let label = labels.first(where: { $0.shareSet?.hashes.contains(hash) == true }), let set = label.shareSet else { throw .foreign }
+        guard let label = labels.first(where: { $0.shareSet?.hashes.contains(hash) == true }), let set = label.shareSet else { throw .wrongShareSet }
         var entered = shares[set] ?? []
         guard !entered.contains(where: { $0.number == share.number }) else { throw .repeated(number: share.number) }
         entered.append(share)

@@ -19,7 +19,7 @@ struct AssumeRoleTests {
         #expect(role == "arn:aws:iam::123456789012:role/team/app")
         let arn = "arn:aws:sts::123456789012:assumed-role/app/build-7"
 
-        let answer = try await user.ask("AssumeRole", ["RoleArn": role, "RoleSessionName": "build-7"])
+        let answer = try await user.call("AssumeRole", ["RoleArn": role, "RoleSessionName": "build-7"])
         #expect(answer.status == 200 && answer.element("Arn") == arn && answer.element("Expiration") == "2026-01-02T04:04:05Z")
         #expect(answer.element("AssumedRoleId")?.hasPrefix("AROA") == true && answer.element("AssumedRoleId")?.hasSuffix(":build-7") == true)
         #expect(answer.element("AccessKeyId")?.hasPrefix("ASIA") == true && answer.element("SourceIdentity") == nil)
@@ -32,18 +32,18 @@ struct AssumeRoleTests {
         var withoutToken = session
         withoutToken.token = nil
         #expect(
-            try await withoutToken.ask("GetCallerIdentity").error
+            try await withoutToken.call("GetCallerIdentity").error
                 == TestRefusal(status: 403, type: "InvalidClientTokenId", message: "The security token included in the request is invalid."))
 
         service.advance(milliseconds: Int64(Self.hour) * 1_000 - 1_000)
         #expect(try await session.arn() == arn)
         service.advance(milliseconds: 1_000)
         let expired = "The security token included in the request is expired"
-        #expect(try await session.ask("GetCallerIdentity").error == TestRefusal(status: 403, type: "ExpiredToken", message: expired))
+        #expect(try await session.call("GetCallerIdentity").error == TestRefusal(status: 403, type: "ExpiredToken", message: expired))
         #expect(try await session.read("s").refusal == TestRefusal(type: "ExpiredTokenException", message: expired))
     }
 
-    @Test func `nobody learns which roles there are`() async throws {
+    @Test func `errors do not reveal which roles exist`() async throws {
         let service = try TestService()
         try await service.makeAccount(TestService.otherAccount)
         let user = try await service.user("alice", policy: policy("sts:AssumeRole"))
@@ -55,53 +55,53 @@ struct AssumeRoleTests {
             others, "arn:aws:iam::123456789012:role/none", "arn:aws:iam::210987654321:role/open", "arn:aws:iam::111111111111:role/open",
             "arn:aws:iam::123456789012:role/path/open", "arn:aws:iam::123456789012:user/alice",
         ] {
-            #expect(try await user.ask("AssumeRole", ["RoleArn": role, "RoleSessionName": "s1"]).error == Self.denied(me, on: role))
+            #expect(try await user.call("AssumeRole", ["RoleArn": role, "RoleSessionName": "s1"]).error == Self.denied(me, on: role))
         }
-        let weak = try await service.user("carol")
+        let unprivileged = try await service.user("carol")
         #expect(
-            try await weak.ask("AssumeRole", ["RoleArn": open, "RoleSessionName": "s1"]).error
+            try await unprivileged.call("AssumeRole", ["RoleArn": open, "RoleSessionName": "s1"]).error
                 == Self.denied("arn:aws:iam::123456789012:user/carol", on: open))
         #expect(
-            try await service.askAsRoot("AssumeRole", ["RoleArn": open, "RoleSessionName": "s1"]).error
+            try await service.callSTSAsRoot("AssumeRole", ["RoleArn": open, "RoleSessionName": "s1"]).error
                 == TestRefusal(status: 403, type: "AccessDenied", message: "Roles may not be assumed by root accounts."))
     }
 
-    @Test func `a role of another account lets in whom both sides allow`() async throws {
+    @Test func `a cross-account role needs an allow in both accounts`() async throws {
         let service = try TestService()
         try await service.makeAccount(TestService.otherAccount)
         let role = try await service.role("guest", trust: trust(), of: TestService.otherAccount)
         let trusted = try await service.role(
             "partner", trust: trust(TestService.account, if: ["StringEquals": ["sts:ExternalId": "x:7"]]), of: TestService.otherAccount)
-        let (allowed, weak) = (try await service.user("alice", policy: policy("sts:AssumeRole")), try await service.user("bob"))
+        let (allowed, unprivileged) = (try await service.user("alice", policy: policy("sts:AssumeRole")), try await service.user("bob"))
         let session = try await allowed.session("AssumeRole", ["RoleArn": role, "RoleSessionName": "s1"])
         #expect(try await session.arn() == "arn:aws:sts::210987654321:assumed-role/guest/s1")
-        #expect(try await weak.ask("AssumeRole", ["RoleArn": role, "RoleSessionName": "s1"]).status == 403)
+        #expect(try await unprivileged.call("AssumeRole", ["RoleArn": role, "RoleSessionName": "s1"]).status == 403)
 
         var parameters = ["RoleArn": trusted, "RoleSessionName": "s1"]
-        #expect(try await allowed.ask("AssumeRole", parameters).error == Self.denied("arn:aws:iam::123456789012:user/alice", on: trusted))
+        #expect(try await allowed.call("AssumeRole", parameters).error == Self.denied("arn:aws:iam::123456789012:user/alice", on: trusted))
         parameters["ExternalId"] = "x:7"
-        #expect(try await allowed.ask("AssumeRole", parameters).status == 200)
+        #expect(try await allowed.call("AssumeRole", parameters).status == 200)
     }
 
-    @Test func `a role's longest session and an hour after another one`() async throws {
+    @Test func `duration is capped by the role's maximum, and at one hour when chaining`() async throws {
         let service = try TestService()
         let user = try await service.user("alice", policy: policy("sts:AssumeRole"))
         let long = try await service.role("long", trust: trust(), policy: policy("sts:AssumeRole"), seconds: 2 * Self.hour)
         func parameters(_ seconds: Int) -> [String: String] { ["RoleArn": long, "RoleSessionName": "s1", "DurationSeconds": "\(seconds)"] }
         let overMaximum = TestRefusal(
             type: "ValidationError", message: "The requested DurationSeconds exceeds the MaxSessionDuration set for this role.")
-        #expect(try await user.ask("AssumeRole", parameters(2 * Self.hour)).element("Expiration") == "2026-01-02T05:04:05Z")
-        #expect(try await user.ask("AssumeRole", parameters(2 * Self.hour + 1)).error == overMaximum)
+        #expect(try await user.call("AssumeRole", parameters(2 * Self.hour)).element("Expiration") == "2026-01-02T05:04:05Z")
+        #expect(try await user.call("AssumeRole", parameters(2 * Self.hour + 1)).error == overMaximum)
 
         let sessions = [try await user.session("AssumeRole", parameters(900)), try await user.session("GetSessionToken")]
         for session in sessions {
-            #expect(try await session.ask("AssumeRole", parameters(Self.hour)).status == 200)
+            #expect(try await session.call("AssumeRole", parameters(Self.hour)).status == 200)
             #expect(
-                try await session.ask("AssumeRole", parameters(Self.hour + 1)).error
+                try await session.call("AssumeRole", parameters(Self.hour + 1)).error
                     == TestRefusal(
                         type: "ValidationError",
                         message: "The requested DurationSeconds exceeds the 1 hour session limit for roles assumed by role chaining."))
-            #expect(try await session.ask("AssumeRole", parameters(2 * Self.hour + 1)).error == overMaximum)
+            #expect(try await session.call("AssumeRole", parameters(2 * Self.hour + 1)).error == overMaximum)
         }
     }
 
@@ -113,7 +113,7 @@ struct AssumeRoleTests {
         #expect(try await session.arn() != nil)
         try await service.changeIdentities { try $0.deleteRole("app") }
         try await service.role("app", trust: trust())
-        #expect(try await session.ask("GetCallerIdentity").error.type == "InvalidClientTokenId")
+        #expect(try await session.call("GetCallerIdentity").error.type == "InvalidClientTokenId")
         #expect(try await session.read("s").refusal.type == "UnrecognizedClientException")
     }
 }

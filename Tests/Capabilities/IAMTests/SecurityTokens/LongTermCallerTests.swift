@@ -11,26 +11,26 @@ import Testing
 struct LongTermCallerTests {
     private static func refused(_ message: String) -> TestRefusal { TestRefusal(status: 403, type: "AccessDenied", message: message) }
 
-    @Test func `a user's session is the user for a while`() async throws {
+    @Test func `a user's session acts as that user`() async throws {
         let service = try TestService()
         try await service.create("s", "value")
         let user = try await service.user("alice", policy: policy("secretsmanager:GetSecretValue"))
-        #expect(try await user.ask("GetSessionToken").element("Expiration") == "2026-01-02T15:04:05Z")
+        #expect(try await user.call("GetSessionToken").element("Expiration") == "2026-01-02T15:04:05Z")
         let session = try await user.session("GetSessionToken", ["DurationSeconds": "129600"])
         #expect(try await session.arn() == "arn:aws:iam::123456789012:user/alice")
         #expect(try await session.read("s").string("SecretString") == "value")
         for action in ["GetSessionToken", "GetFederationToken"] {
-            #expect(try await session.ask(action, ["Name": "bob"]).error == Self.refused("Cannot call \(action) with session credentials"))
+            #expect(try await session.call(action, ["Name": "bob"]).error == Self.refused("Cannot call \(action) with session credentials"))
         }
         try await service.changeIdentities { identities in
             try identities.deleteInlinePolicy("p", on: .user("alice"))
             try identities.deleteAccessKey(user.accessKeyID, of: .name("alice"))
             try identities.deleteUser("alice")
         }
-        #expect(try await session.ask("GetCallerIdentity").error.type == "InvalidClientTokenId")
+        #expect(try await session.call("GetCallerIdentity").error.type == "InvalidClientTokenId")
     }
 
-    @Test func `a user's session goes by the name that the user has now`() async throws {
+    @Test func `a user's session follows a rename of the user`() async throws {
         let service = try TestService()
         try await service.create("s", "value")
         let notCarol = Document.of(
@@ -43,25 +43,25 @@ struct LongTermCallerTests {
         }
     }
 
-    @Test func `a root's session lasts an hour at most`() async throws {
+    @Test func `a root session lasts at most one hour`() async throws {
         let service = try TestService()
         try await service.create("s", "value")
-        #expect(try await service.askAsRoot("GetSessionToken", ["DurationSeconds": "7200"]).element("Expiration") == "2026-01-02T04:04:05Z")
-        let session = try service.session(try await service.askAsRoot("GetSessionToken", ["DurationSeconds": "900"]))
+        #expect(try await service.callSTSAsRoot("GetSessionToken", ["DurationSeconds": "7200"]).element("Expiration") == "2026-01-02T04:04:05Z")
+        let session = try service.session(try await service.callSTSAsRoot("GetSessionToken", ["DurationSeconds": "900"]))
         #expect(try await session.arn() == "arn:aws:iam::123456789012:root")
         #expect(try await session.read("s").status == 200)
         let role = try await service.role("app", trust: trust())
         #expect(
-            try await session.ask("AssumeRole", ["RoleArn": role, "RoleSessionName": "s1"]).error
+            try await session.call("AssumeRole", ["RoleArn": role, "RoleSessionName": "s1"]).error
                 == Self.refused("Roles may not be assumed by root accounts."))
     }
 
-    @Test func `a federated user has what both policies allow`() async throws {
+    @Test func `a federated user gets only what both policies allow`() async throws {
         let service = try TestService()
         try await service.create("s", "value")
         let user = try await service.user("alice", policy: policy("sts:GetFederationToken", "sts:AssumeRole", "secretsmanager:GetSecretValue"))
         let arn = "arn:aws:sts::123456789012:federated-user/bob"
-        let answer = try await user.ask("GetFederationToken", ["Name": "bob"])
+        let answer = try await user.call("GetFederationToken", ["Name": "bob"])
         #expect(answer.element("FederatedUserId") == "123456789012:bob" && answer.element("Arn") == arn)
         #expect(answer.element("Expiration") == "2026-01-02T15:04:05Z" && answer.element("PackedPolicySize") != nil)
 
@@ -74,69 +74,69 @@ struct LongTermCallerTests {
 
         let role = try await service.role("app", trust: trust())
         #expect(
-            try await session.ask("AssumeRole", ["RoleArn": role, "RoleSessionName": "s1"]).error
+            try await session.call("AssumeRole", ["RoleArn": role, "RoleSessionName": "s1"]).error
                 == Self.refused("User: \(arn) is not authorized to perform: sts:AssumeRole on resource: \(role)"))
-        let weak = try await service.user("carol")
+        let unprivileged = try await service.user("carol")
         #expect(
-            try await weak.ask("GetFederationToken", ["Name": "bob"]).error
+            try await unprivileged.call("GetFederationToken", ["Name": "bob"]).error
                 == Self.refused("User: arn:aws:iam::123456789012:user/carol is not authorized to perform: sts:GetFederationToken on resource: \(arn)")
         )
         #expect(
-            try await user.ask("GetFederationToken", ["Name": "bob", "Tags.member.1.Key": "k", "Tags.member.1.Value": "v"]).error
+            try await user.call("GetFederationToken", ["Name": "bob", "Tags.member.1.Key": "k", "Tags.member.1.Value": "v"]).error
                 == Self.refused("User: arn:aws:iam::123456789012:user/alice is not authorized to perform: sts:TagSession on resource: \(arn)"))
     }
 
-    @Test func `whom the root vouches for has what the session's own policy allows`() async throws {
+    @Test func `a federated user of the root gets what the session policy allows`() async throws {
         let service = try TestService()
         try await service.create("s", "value")
         func read(_ parameters: [String: String]) async throws -> TestAnswer {
-            try await service.session(try await service.askAsRoot("GetFederationToken", parameters)).read("s")
+            try await service.session(try await service.callSTSAsRoot("GetFederationToken", parameters)).read("s")
         }
         #expect(try await read(["Name": "bob", "Policy": policy("secretsmanager:GetSecretValue")]).string("SecretString") == "value")
         #expect(try await read(["Name": "bob", "Policy": policy("secretsmanager:ListSecrets")]).refusal.type == "AccessDeniedException")
         #expect(try await read(["Name": "bob"]).refusal.type == "AccessDeniedException")
     }
 
-    @Test func `only sessions in a role reach IAM`() async throws {
+    @Test func `role sessions can call IAM, and other sessions cannot`() async throws {
         let service = try TestService()
         let user = try await service.user("alice", policy: policy("*"))
         let role = try await service.role("app", trust: trust(), policy: policy("*"))
         let version = ["Version": "2010-05-08"]
         let inRole = try await user.session("AssumeRole", ["RoleArn": role, "RoleSessionName": "s1"])
-        for caller in [user, inRole] { #expect(try await caller.ask("ListUsers", version, of: "iam").status == 200) }
+        for caller in [user, inRole] { #expect(try await caller.call("ListUsers", version, of: "iam").status == 200) }
 
         let sessions = [
             try await user.session("GetSessionToken"), try await user.session("GetFederationToken", ["Name": "bob", "Policy": policy("*")]),
-            try service.session(try await service.askAsRoot("GetSessionToken")),
+            try service.session(try await service.callSTSAsRoot("GetSessionToken")),
         ]
         for session in sessions {
             #expect(
-                try await session.ask("ListUsers", version, of: "iam").error
+                try await session.call("ListUsers", version, of: "iam").error
                     == TestRefusal(status: 403, type: "InvalidClientTokenId", message: "The security token included in the request is invalid"))
         }
     }
 
-    @Test func `access keys tell their account, wherever they are`() async throws {
+    @Test func `GetAccessKeyInfo returns the account of every kind of key`() async throws {
         let service = try TestService()
         let user = try await service.user("alice", policy: policy("sts:GetAccessKeyInfo"))
         let session = try await user.session("GetSessionToken")
         let foreign = AccessKeyID.make(prefix: .longTerm, account: TestService.otherAccount, random: [1, 2, 3, 4, 5])
-        let brought = "brought_by_an_operator"
-        let wrapped = service.store.keyring.wrapCredential(AccessKey.randomSecret(), accessKeyID: brought, account: TestService.account)
+        let imported = "brought_by_an_operator"
+        let wrapped = service.store.keyring.wrapCredential(AccessKey.randomSecret(), accessKeyID: imported, account: TestService.account)
         let mutation = Mutation(
             account: try #require(AccountID(TestService.account)), at: service.now, keyTerm: service.store.keyring.currentTerm,
-            command: .putAccessKey(PutAccessKey(id: brought, wrappedSecret: wrapped, isActive: true)))
+            command: .putAccessKey(PutAccessKey(id: imported, wrappedSecret: wrapped, isActive: true)))
         _ = try await withCheckedThrowingContinuation { continuation in service.log.propose(mutation) { continuation.resume(with: $0) } }
         try await service.changeIdentities { _ in }
 
         for (id, account) in [
-            (user.accessKeyID, TestService.account), (session.accessKeyID, TestService.account), (brought, TestService.account),
+            (user.accessKeyID, TestService.account), (session.accessKeyID, TestService.account), (imported, TestService.account),
             (foreign, TestService.otherAccount),
         ] {
-            #expect(try await user.ask("GetAccessKeyInfo", ["AccessKeyId": id]).element("Account") == account)
+            #expect(try await user.call("GetAccessKeyInfo", ["AccessKeyId": id]).element("Account") == account)
         }
         #expect(
-            try await user.ask("GetAccessKeyInfo", ["AccessKeyId": "nobody_has_this_one"]).error
+            try await user.call("GetAccessKeyInfo", ["AccessKeyId": "nobody_has_this_one"]).error
                 == TestRefusal(type: "ValidationError", message: "The access key nobody_has_this_one belongs to no account."))
     }
 }

@@ -2,17 +2,17 @@ import Testing
 
 @testable import APISupport
 
-@Suite("Tags and identities of sessions", .timeLimit(.minutes(5)))
+@Suite("Session tags and source identities", .timeLimit(.minutes(5)))
 struct SessionInheritanceTests {
     private static let actions = ["sts:AssumeRole", "sts:TagSession", "sts:SetSourceIdentity"]
 
     private static func tags(_ tags: KeyValuePairs<String, String>, transitive: [String] = []) -> [String: String] {
         var parameters: [String: String] = [:]
-        for (place, tag) in tags.enumerated() {
-            parameters["Tags.member.\(place + 1).Key"] = tag.key
-            parameters["Tags.member.\(place + 1).Value"] = tag.value
+        for (index, tag) in tags.enumerated() {
+            parameters["Tags.member.\(index + 1).Key"] = tag.key
+            parameters["Tags.member.\(index + 1).Value"] = tag.value
         }
-        for (place, key) in transitive.enumerated() { parameters["TransitiveTagKeys.member.\(place + 1)"] = key }
+        for (index, key) in transitive.enumerated() { parameters["TransitiveTagKeys.member.\(index + 1)"] = key }
         return parameters
     }
 
@@ -20,7 +20,7 @@ struct SessionInheritanceTests {
         ["RoleArn": role, "RoleSessionName": "s1"].merging(more) { $1 }
     }
 
-    @Test func `tags decide, and only transitive ones carry over`() async throws {
+    @Test func `session tags affect access, and only transitive tags are inherited`() async throws {
         let service = try TestService()
         try await service.create("s", "value")
         let user = try await service.user("alice", policy: policy("sts:*"))
@@ -45,13 +45,13 @@ struct SessionInheritanceTests {
             #expect(try await next.read("s").status == (isRead ? 200 : 400))
             let third = try await next.session("AssumeRole", Self.assume(first))
             #expect(try await third.read("s").status == (isRead ? 200 : 400))
-            // To inherit tags takes the same permission as to give them.
-            let refused = try await session.ask("AssumeRole", Self.assume(untagged))
+            // Inheriting tags needs the same permission as setting them.
+            let refused = try await session.call("AssumeRole", Self.assume(untagged))
             #expect(refused.status == (isRead ? 403 : 200))
             #expect(refused.element("Message")?.contains("perform: sts:TagSession on resource: \(untagged)") == (isRead ? true : nil))
             guard isRead else { continue }
             #expect(
-                try await session.ask("AssumeRole", Self.assume(second, Self.tags(["TEAM": "red"]))).error
+                try await session.call("AssumeRole", Self.assume(second, Self.tags(["TEAM": "red"]))).error
                     == TestRefusal(
                         type: "InvalidParameterValue",
                         message:
@@ -60,7 +60,7 @@ struct SessionInheritanceTests {
         }
     }
 
-    @Test func `tags must make sense`() async throws {
+    @Test func `invalid tags are refused`() async throws {
         let service = try TestService()
         let user = try await service.user("alice", policy: policy("sts:*"))
         let role = try await service.role("app", trust: trust(TestService.account, Self.actions))
@@ -71,15 +71,15 @@ struct SessionInheritanceTests {
         ]
         for (parameters, message) in cases {
             #expect(
-                try await user.ask("AssumeRole", Self.assume(role, parameters)).error == TestRefusal(type: "InvalidParameterValue", message: message))
+                try await user.call("AssumeRole", Self.assume(role, parameters)).error == TestRefusal(type: "InvalidParameterValue", message: message))
         }
     }
 
-    @Test func `a source identity stays`() async throws {
+    @Test func `a source identity is inherited and cannot be changed`() async throws {
         let service = try TestService()
         let user = try await service.user("alice", policy: policy("sts:*"))
         let first = try await service.role("first", trust: trust(TestService.account, Self.actions), policy: policy("sts:*"))
-        let silent = try await service.role("silent", trust: trust())
+        let withoutSourceIdentity = try await service.role("silent", trust: trust())
         let everybody: [String: any Sendable] = ["Effect": "Allow", "Principal": ["AWS": "*"]]
         let strict = try await service.role(
             "strict",
@@ -92,16 +92,16 @@ struct SessionInheritanceTests {
             ]))
 
         #expect(
-            try await user.ask("AssumeRole", Self.assume(silent, ["SourceIdentity": "alice"])).element("Message")?
-                .contains("perform: sts:SetSourceIdentity on resource: \(silent)") == true)
+            try await user.call("AssumeRole", Self.assume(withoutSourceIdentity, ["SourceIdentity": "alice"])).element("Message")?
+                .contains("perform: sts:SetSourceIdentity on resource: \(withoutSourceIdentity)") == true)
         let session = try await user.session("AssumeRole", Self.assume(first, ["SourceIdentity": "alice"]))
-        #expect(try await session.ask("AssumeRole", Self.assume(first)).element("SourceIdentity") == "alice")
-        #expect(try await session.ask("AssumeRole", Self.assume(first, ["SourceIdentity": "alice"])).status == 200)
+        #expect(try await session.call("AssumeRole", Self.assume(first)).element("SourceIdentity") == "alice")
+        #expect(try await session.call("AssumeRole", Self.assume(first, ["SourceIdentity": "alice"])).status == 200)
         #expect(
-            try await session.ask("AssumeRole", Self.assume(first, ["SourceIdentity": "carol"])).error
+            try await session.call("AssumeRole", Self.assume(first, ["SourceIdentity": "carol"])).error
                 == TestRefusal(type: "ValidationError", message: "The source identity is already set for this assume role session"))
-        for (role, action) in [(silent, "sts:AssumeRole"), (strict, "sts:SetSourceIdentity")] {
-            let message = try await session.ask("AssumeRole", Self.assume(role)).element("Message")
+        for (role, action) in [(withoutSourceIdentity, "sts:AssumeRole"), (strict, "sts:SetSourceIdentity")] {
+            let message = try await session.call("AssumeRole", Self.assume(role)).element("Message")
             #expect(message?.contains("perform: \(action) on resource: \(role)") == true, "\(message ?? "none")")
         }
     }

@@ -8,11 +8,11 @@ import Testing
 
 @testable import State
 
-@Suite("Sessions end with the access key that began them", .timeLimit(.minutes(5)))
+@Suite("Sessions end with the access key that created them", .timeLimit(.minutes(5)))
 struct SessionKeyTests {
-    private static let gone = TestRefusal.service("UnrecognizedClientException", "The security token included in the request is invalid.")
+    private static let invalidToken = TestRefusal.service("UnrecognizedClientException", "The security token included in the request is invalid.")
 
-    /// Sessions of every sort that the key of a user leads to, also by way of another session and into another account.
+    /// Opens every kind of session that a user's key can create, including a chained and a cross-account one.
     private static func sessions(of user: TestCaller, in service: TestService) async throws -> [TestCaller] {
         let role = try await service.role("app", trust: trust(), policy: policy("*"))
         try await service.makeAccount(TestService.otherAccount)
@@ -25,7 +25,7 @@ struct SessionKeyTests {
         ]
     }
 
-    @Test func `a key that is deactivated or deleted ends them at once, and an active one brings them back`() async throws {
+    @Test func `deactivating or deleting a key ends its sessions, and reactivating restores them`() async throws {
         let service = try TestService()
         let user = try await service.user("alice", policy: policy("*"))
         let sessions = try await Self.sessions(of: user, in: service)
@@ -33,31 +33,31 @@ struct SessionKeyTests {
             for (number, session) in sessions.enumerated() {
                 let answer = try await service.call("ListSecrets", [:], as: session.signer, token: session.token)
                 #expect(answer.status == 200 ? refusal == nil : answer.refusal == refusal, "\(number): \(answer.body)")
-                #expect(try await session.ask("GetCallerIdentity").status == (refusal == nil ? 200 : 403), "\(number)")
+                #expect(try await session.call("GetCallerIdentity").status == (refusal == nil ? 200 : 403), "\(number)")
             }
         }
         try await expect(nil)
         try await service.changeIdentities { try $0.setAccessKey(user.accessKeyID, of: .name("alice"), active: false) }
-        try await expect(Self.gone)
+        try await expect(Self.invalidToken)
         try await service.changeIdentities { try $0.setAccessKey(user.accessKeyID, of: .name("alice"), active: true) }
         try await expect(nil)
         try await service.changeIdentities { try $0.deleteAccessKey(user.accessKeyID, of: .name("alice")) }
-        try await expect(Self.gone)
+        try await expect(Self.invalidToken)
     }
 
-    @Test func `the key of a root, too`() async throws {
+    @Test func `deactivating a root key ends its sessions`() async throws {
         let service = try TestService()
-        let session = try service.session(try await service.askAsRoot("GetSessionToken"))
+        let session = try service.session(try await service.callSTSAsRoot("GetSessionToken"))
         #expect(try await session.arn() != nil)
         let key = try #require(try service.store.accessKey(TestService.accessKeyID))
         let off = PutAccessKey(id: key.id, wrappedSecret: key.wrappedSecret, isActive: false)
         let mutation = Mutation(account: key.account, at: service.now, keyTerm: service.store.keyring.currentTerm, command: .putAccessKey(off))
         _ = try await withCheckedThrowingContinuation { continuation in service.log.propose(mutation) { continuation.resume(with: $0) } }
-        #expect(try await session.ask("GetCallerIdentity").error.type == "InvalidClientTokenId")
+        #expect(try await session.call("GetCallerIdentity").error.type == "InvalidClientTokenId")
     }
 
-    /// Nodes of release 0.4.0 read nothing else.
-    @Test func `below the level that knows of it, sessions do not name their key`() async throws {
+    /// Nodes of release 0.4.0 can read only the old token format.
+    @Test func `session tokens omit their access key at older feature levels`() async throws {
         let service = try TestService(level: .v0_4)
         let user = try await service.user("alice", policy: policy("*"))
         let session = try await user.session("GetSessionToken")

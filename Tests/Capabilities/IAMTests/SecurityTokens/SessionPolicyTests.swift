@@ -18,7 +18,7 @@ struct SessionPolicyTests {
 
     private func parameters(_ more: [String: String]) -> [String: String] { ["RoleArn": role, "RoleSessionName": "s1"].merging(more) { $1 } }
 
-    @Test func `a policy takes rights away and gives none`() async throws {
+    @Test func `a session policy restricts permissions and grants none`() async throws {
         try await service.create("a", "value")
         try await service.create("b", "value")
         let arn = "arn:aws:secretsmanager:us-east-1:123456789012:secret:a-*"
@@ -28,46 +28,46 @@ struct SessionPolicyTests {
         #expect(refusal.message?.hasSuffix("because no session policy allows the secretsmanager:GetSecretValue action") == true, "\(refusal)")
     }
 
-    @Test func `managed policies count as well`() async throws {
+    @Test func `managed session policies also apply`() async throws {
         try await service.create("a", "value")
         let arn = try await service.changeIdentities { identities in
             try identities.createPolicy("list", document: policy("secretsmanager:ListSecrets"), id: "ANPAAAAAAAAAAAAAAAAAA", at: 0).identity.arn
         }
         let session = try await user.session("AssumeRole", parameters(["PolicyArns.member.1.arn": arn]))
         #expect(try await session.read("a").refusal.type == "AccessDeniedException")
-        let refused = try await user.ask("AssumeRole", parameters(["PolicyArns.member.1.arn": arn + "s"]))
+        let refused = try await user.call("AssumeRole", parameters(["PolicyArns.member.1.arn": arn + "s"]))
         #expect(refused.error.type == "MalformedPolicyDocument")
         let many = Dictionary(uniqueKeysWithValues: (1...11).map { ("PolicyArns.member.\($0).arn", arn) })
         #expect(
-            try await user.ask("AssumeRole", parameters(many)).error
+            try await user.call("AssumeRole", parameters(many)).error
                 == TestRefusal(
                     type: "ValidationError",
                     message: "The limit of ARNs for the PolicyArns parameter was exceeded. 10 ARNs can be requested at most in an API request."))
     }
 
-    @Test func `documents without a meaning are refused`() async throws {
+    @Test func `malformed policy documents are refused`() async throws {
         let cases = [
             (#"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Resource":"*"}}"#, "Missing required field Action"),
             (policy("s3:GetObject", on: "arn:aws:s3"), "The following resources are invalid : arn:aws:s3"),
             ("{", nil),
         ]
         for (document, message) in cases {
-            let error = try await user.ask("AssumeRole", parameters(["Policy": document])).error
+            let error = try await user.call("AssumeRole", parameters(["Policy": document])).error
             #expect(error.status == 400 && error.type == "MalformedPolicyDocument" && (message == nil || error.message == message), "\(error)")
         }
-        let long = try await user.ask("AssumeRole", parameters(["Policy": String(repeating: "secret", count: 342)])).error
+        let long = try await user.call("AssumeRole", parameters(["Policy": String(repeating: "secret", count: 342)])).error
         #expect(
             long.type == "ValidationError" && long.message?.contains("less than or equal to 2048") == true
                 && long.message?.contains(String(repeating: "secret", count: 342)) == true)
     }
 
-    @Test func `what does not fit into a token is refused`() async throws {
+    @Test func `a session too large for its token is refused`() async throws {
         var many: [String: String] = [:]
-        for place in 1...50 {
-            many["Tags.member.\(place).Key"] = "key-\(place)"
-            many["Tags.member.\(place).Value"] = String(repeating: "v", count: 100)
+        for number in 1...50 {
+            many["Tags.member.\(number).Key"] = "key-\(number)"
+            many["Tags.member.\(number).Value"] = String(repeating: "v", count: 100)
         }
-        let error = try await user.ask("AssumeRole", parameters(many)).error
+        let error = try await user.call("AssumeRole", parameters(many)).error
         #expect(error.status == 400 && error.type == "PackedPolicyTooLarge", "\(error)")
         let text = try #require(error.message)
         #expect(text.hasPrefix("Serialized token too large for session. Token size of "), "\(text)")

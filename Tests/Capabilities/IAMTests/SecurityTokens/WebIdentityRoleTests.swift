@@ -24,14 +24,14 @@ struct WebIdentityRoleTests {
     private let service: TestService
     private let role: String
 
-    /// A provider with keys, and a role for one of its subjects.
+    /// Creates a provider with keys, and a role that trusts one of its subjects.
     init() async throws {
         service = try TestService()
         try await service.changeIdentities { identities in
             let arn = try identities.createOpenIDProvider("https://\(Self.issuer)", clientIDs: ["sts.amazonaws.com"], at: 0).arn
             #expect(arn == Self.provider)
         }
-        try await Accounts(service.services).setProviderKeys(TokenMaker.keys, of: Self.provider)
+        try await AccountManager(service.services).setProviderKeys(TokenMaker.keys, of: Self.provider)
         role = try await service.role(
             "app",
             trust: Self.federated(
@@ -51,8 +51,8 @@ struct WebIdentityRoleTests {
         return maker.token
     }
 
-    /// A call that nobody signs.
-    private func take(_ role: String, _ token: String, _ more: [String: String] = [:]) async throws -> TestAnswer {
+    /// Sends an unsigned AssumeRoleWithWebIdentity request.
+    private func assumeRole(_ role: String, _ token: String, _ more: [String: String] = [:]) async throws -> TestAnswer {
         let parameters = ["RoleArn": role, "RoleSessionName": "pod", "WebIdentityToken": token].merging(more) { $1 }
         return try await service.send(
             headers: [
@@ -61,9 +61,9 @@ struct WebIdentityRoleTests {
             ], body: TestService.form("AssumeRoleWithWebIdentity", parameters))
     }
 
-    @Test func `a token is good for the rights of the role`() async throws {
+    @Test func `a valid token grants the role's permissions`() async throws {
         try await service.create("s", "value")
-        let answer = try await take(role, token(), ["DurationSeconds": "900"])
+        let answer = try await assumeRole(role, token(), ["DurationSeconds": "900"])
         #expect(answer.status == 200 && answer.element("SubjectFromWebIdentityToken") == "system:serviceaccount:ns:app", "\(answer.body)")
         #expect(answer.element("Audience") == "sts.amazonaws.com")
         #expect(answer.element("Provider") == "arn:aws:iam::\(TestService.account):oidc-provider/\(Self.issuer)")
@@ -71,13 +71,13 @@ struct WebIdentityRoleTests {
         #expect(answer.element("Expiration") == "2026-01-02T03:19:05Z")
         let session = try service.session(answer)
         #expect(try await session.read("s").string("SecretString") == "value")
-        let narrow = try service.session(try await take(role, token(), ["Policy": policy("secretsmanager:ListSecrets")]))
+        let narrow = try service.session(try await assumeRole(role, token(), ["Policy": policy("secretsmanager:ListSecrets")]))
         #expect(try await narrow.read("s").refusal.type == "AccessDeniedException")
 
-        // As with AWS, the provider is not asked again for sessions that are open. The role is.
+        // As in AWS, deleting the provider leaves open sessions valid, but deleting the role ends them.
         try await service.changeIdentities { try $0.deleteOpenIDProvider(Self.provider) }
         #expect(try await session.read("s").status == 200)
-        #expect(try await take(role, token()).error == Self.refused)
+        #expect(try await assumeRole(role, token()).error == Self.refused)
         try await service.changeIdentities { identities in
             try identities.deleteInlinePolicy("p", on: .role("app"))
             try identities.deleteRole("app")
@@ -85,8 +85,8 @@ struct WebIdentityRoleTests {
         #expect(try await session.read("s").refusal.type == "UnrecognizedClientException")
     }
 
-    /// Who has no token of a provider's learns nothing of providers, their clients and their keys.
-    @Test func `what the provider has not signed is refused in one sentence`() async throws {
+    /// A caller without a token from a provider learns nothing about providers, their client IDs or their keys.
+    @Test func `all tokens that the provider did not sign get the same error`() async throws {
         try await service.makeAccount(TestService.otherAccount)
         let other = "https://other.example.com"
         try await service.changeIdentities { _ = try $0.createOpenIDProvider(other, clientIDs: ["sts.amazonaws.com"], at: 0) }
@@ -97,33 +97,33 @@ struct WebIdentityRoleTests {
             token { ($0.key, $0.claims["aud"]) = (ProviderKey(rsaBitCount: 2_048), #""someone else""#) },
             token { $0.claims["iss"] = #""https://unknown.example.com""# }, token { $0.claims["iss"] = #""https://oidc.example.com/id/abc""# },
         ]
-        for token in tokens { #expect(try await take(role, token).error == Self.refused) }
+        for token in tokens { #expect(try await assumeRole(role, token).error == Self.refused) }
         let forOthers = token { $0.claims["aud"] = #""someone else""# }
-        #expect(try await take(role, forOthers).error == TestRefusal(type: "InvalidIdentityToken", message: "Incorrect token audience"))
+        #expect(try await assumeRole(role, forOthers).error == TestRefusal(type: "InvalidIdentityToken", message: "Incorrect token audience"))
         for account in [TestService.otherAccount, "111111111111", "none"] {
-            #expect(try await take("arn:aws:iam::\(account):role/app", genuine).error == Self.refused)
+            #expect(try await assumeRole("arn:aws:iam::\(account):role/app", genuine).error == Self.refused)
         }
         try await service.changeIdentities { $0.setDisabled(true) }
-        #expect(try await take(role, genuine).error == Self.refused)
+        #expect(try await assumeRole(role, genuine).error == Self.refused)
     }
 
-    @Test func `the role says whom it lets in`() async throws {
-        let stranger = token { $0.claims["sub"] = #""system:serviceaccount:ns:other""# }
-        #expect(try await take(role, stranger).error == Self.denied())
-        #expect(try await take("arn:aws:iam::123456789012:role/none", token()).error == Self.denied())
+    @Test func `the trust policy decides which tokens may assume the role`() async throws {
+        let otherSubject = token { $0.claims["sub"] = #""system:serviceaccount:ns:other""# }
+        #expect(try await assumeRole(role, otherSubject).error == Self.denied())
+        #expect(try await assumeRole("arn:aws:iam::123456789012:role/none", token()).error == Self.denied())
         let forUsers = try await service.role("users", trust: trust())
-        #expect(try await take(forUsers, token()).error == Self.denied())
-        let ofTheAccount = #""Principal":{"AWS":"*"},"Condition":{"ArnLike":{"aws:PrincipalArn":"arn:aws:iam::123456789012:*"}}"#
+        #expect(try await assumeRole(forUsers, token()).error == Self.denied())
+        let accountPrincipals = #""Principal":{"AWS":"*"},"Condition":{"ArnLike":{"aws:PrincipalArn":"arn:aws:iam::123456789012:*"}}"#
         let action = #""Effect":"Allow","Action":"sts:AssumeRoleWithWebIdentity""#
-        let forAll = try await service.role("all", trust: #"{"Statement":{\#(action),\#(ofTheAccount)}}"#)
-        #expect(try await take(forAll, token()).error == Self.denied())
+        let forAll = try await service.role("all", trust: #"{"Statement":{\#(action),\#(accountPrincipals)}}"#)
+        #expect(try await assumeRole(forAll, token()).error == Self.denied())
         let withMethod = try await service.role("mfa", trust: Self.federated(if: #"{"ForAnyValue:StringEquals":{"\#(Self.issuer):amr":"mfa"}}"#))
-        #expect(try await take(withMethod, token()).error == Self.denied())
-        #expect(try await take(withMethod, token { $0.claims["amr"] = #"["pwd","mfa"]"# }).status == 200)
+        #expect(try await assumeRole(withMethod, token()).error == Self.denied())
+        #expect(try await assumeRole(withMethod, token { $0.claims["amr"] = #"["pwd","mfa"]"# }).status == 200)
         #expect(
-            try await take(role, token { $0.claims["https://aws.amazon.com/roles"] = "[]" }).error.message
+            try await assumeRole(role, token { $0.claims["https://aws.amazon.com/roles"] = "[]" }).error.message
                 == "The target role ARN is not present in the roles claim of the identity token")
-        let long = try await take(role, token(), ["DurationSeconds": "3601"])
+        let long = try await assumeRole(role, token(), ["DurationSeconds": "3601"])
         #expect(long.error.message == "The requested DurationSeconds exceeds the MaxSessionDuration set for this role.")
     }
 
@@ -132,7 +132,7 @@ struct WebIdentityRoleTests {
             $0.claims["https://aws.amazon.com/tags"] = #"{"principal_tags":{"Team":["a"]}}"#
             $0.claims["https://aws.amazon.com/source_identity"] = #""alice""#
         }
-        #expect(try await take(role, tagged).error == Self.denied("TagSession"))
+        #expect(try await assumeRole(role, tagged).error == Self.denied("TagSession"))
         let actions = #""sts:AssumeRoleWithWebIdentity","sts:TagSession","sts:SetSourceIdentity""#
         let open = try await service.role(
             "open", trust: Self.federated(actions),
@@ -141,7 +141,7 @@ struct WebIdentityRoleTests {
                     "Allow", ["secretsmanager:GetSecretValue"],
                     if: #"{"StringEquals":{"aws:PrincipalTag/Team":"a","\#(Self.issuer):sub":"system:serviceaccount:ns:app"}}"#)))
         try await service.create("s", "value")
-        let answer = try await take(open, tagged)
+        let answer = try await assumeRole(open, tagged)
         #expect(answer.element("SourceIdentity") == "alice")
         #expect(try await service.session(answer).read("s").status == 200)
         let manyTags = (0...50).map { #""k\#($0)":["v"]"# }.joined(separator: ",")
@@ -153,39 +153,39 @@ struct WebIdentityRoleTests {
             ("https://aws.amazon.com/source_identity", #""aws:alice""#, "source_identity"),
         ] {
             let refusal = TestRefusal(type: "InvalidIdentityToken", message: "\(word) passed in claim is not in correct format.")
-            #expect(try await take(open, token { $0.claims[claim] = value }).error == refusal)
+            #expect(try await assumeRole(open, token { $0.claims[claim] = value }).error == refusal)
         }
         let own = ["Tags.member.1.Key": "Team", "Tags.member.1.Value": "a", "SourceIdentity": "alice"]
-        let boastful = try await take(open, token(), own)
-        #expect(boastful.status == 200 && boastful.element("SourceIdentity") == nil)
-        #expect(try await service.session(boastful).read("s").refusal.type == "AccessDeniedException")
+        let selfAsserted = try await assumeRole(open, token(), own)
+        #expect(selfAsserted.status == 200 && selfAsserted.element("SourceIdentity") == nil)
+        #expect(try await service.session(selfAsserted).read("s").refusal.type == "AccessDeniedException")
     }
 
-    @Test func `members are looked at first, and then the token by itself`() async throws {
-        let short = try await take(role, "abc").error
+    @Test func `parameters are validated first, then the token's format and expiry`() async throws {
+        let short = try await assumeRole(role, "abc").error
         #expect(short.type == "ValidationError" && short.message?.contains("abc") == false, "\(short)")
         #expect(
-            try await take("an ARN of a role, is it not", "abcd").error
+            try await assumeRole("an ARN of a role, is it not", "abcd").error
                 == TestRefusal(type: "ValidationError", message: "an ARN of a role, is it not is invalid"))
-        #expect(try await take(role, "abcd").error.type == "InvalidIdentityToken")
+        #expect(try await assumeRole(role, "abcd").error.type == "InvalidIdentityToken")
         let expired = token { $0.claims["exp"] = "\(TestService.Clock.start / 1_000 - 300)" }
-        #expect(try await take(role, expired).error.type == "ExpiredTokenException")
-        let endless = try await take(role, token(), ["Policy": String(repeating: " ", count: 131_072)])
-        #expect(endless.error == TestRefusal(type: "MalformedQueryString", message: "The request is longer than 131072 bytes."))
+        #expect(try await assumeRole(role, expired).error.type == "ExpiredTokenException")
+        let oversized = try await assumeRole(role, token(), ["Policy": String(repeating: " ", count: 131_072)])
+        #expect(oversized.error == TestRefusal(type: "MalformedQueryString", message: "The request is longer than 131072 bytes."))
     }
 
-    @Test func `wrong tries slow a connection down`() async throws {
-        #expect(try await take(role, "abcd").isFromStranger)
-        #expect(try await take(role, token()).isFromStranger == false)
+    @Test func `an invalid token counts toward throttling the connection`() async throws {
+        #expect(try await assumeRole(role, "abcd").isUnauthenticated)
+        #expect(try await assumeRole(role, token()).isUnauthenticated == false)
     }
 
     @Test func `an operator registers the keys of a provider`() async throws {
-        let accounts = Accounts(service.services)
+        let accounts = AccountManager(service.services)
         #expect(try await accounts.providerKeys(of: Self.provider).keys == ["four", "one", "three", "two"])
         let before = token()
         try await accounts.setProviderKeys(TokenMaker.keySet([("two", .p256)]), of: Self.provider)
-        #expect(try await take(role, before).error == Self.refused)
-        #expect(try await take(role, token { ($0.key, $0.header["alg"], $0.header["kid"]) = (.p256, #""ES256""#, #""two""#) }).status == 200)
+        #expect(try await assumeRole(role, before).error == Self.refused)
+        #expect(try await assumeRole(role, token { ($0.key, $0.header["alg"], $0.header["kid"]) = (.p256, #""ES256""#, #""two""#) }).status == 200)
         await #expect(throws: OperatorError.self) { try await accounts.setProviderKeys("{}", of: Self.provider) }
         await #expect(throws: OperatorError.self) { try await accounts.setProviderKeys(TokenMaker.keys, of: Self.provider + "D") }
         await #expect(throws: OperatorError.self) { try await accounts.providerKeys(of: "https://oidc.example.com/id/ABC") }

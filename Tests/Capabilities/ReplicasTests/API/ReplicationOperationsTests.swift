@@ -29,7 +29,7 @@ struct ReplicationOperationsTests {
 
     private func status(_ answer: TestAnswer) -> [[String: String]]? { answer.json["ReplicationStatus"] as? [[String: String]] }
 
-    @Test func `a primary tells where its replicas are, and keeps them before its deletion`() async throws {
+    @Test func `a primary lists its replicas, and cannot be deleted while it has any`() async throws {
         let service = try await service()
         let made = try await service.ok(
             "CreateSecret", ["Name": "s", "SecretString": "v", "ClientRequestToken": newToken(), "AddReplicaRegions": regions])
@@ -52,11 +52,11 @@ struct ReplicationOperationsTests {
         try await service.ok("DeleteSecret", ["SecretId": "s"])
     }
 
-    @Test func `a region that takes nothing is told with a reason`() async throws {
+    @Test func `a failed replica reports the reason`() async throws {
         let service = try await service()
         try await service.create("s")
-        let asked: [String: any Sendable] = ["SecretId": "s", "AddReplicaRegions": [["Region": other, "KmsKeyId": "alias/own"]]]
-        for _ in 0..<2 { #expect(try await status(service.ok("ReplicateSecretToRegions", asked)) == [row("InProgress", key: "alias/own")]) }
+        let request: [String: any Sendable] = ["SecretId": "s", "AddReplicaRegions": [["Region": other, "KmsKeyId": "alias/own"]]]
+        for _ in 0..<2 { #expect(try await status(service.ok("ReplicateSecretToRegions", request)) == [row("InProgress", key: "alias/own")]) }
         service.advance(milliseconds: 11_000)
         let late = try await status(service.ok("DescribeSecret", ["SecretId": "s"]))
         #expect(
@@ -73,11 +73,11 @@ struct ReplicationOperationsTests {
             ), (.nameTaken, "Secret name s already exists in region eu-west-1."),
             (.noAccount, "Account 123456789012 does not exist in region eu-west-1."),
         ] {
-            try await service.ok("ReplicateSecretToRegions", asked)
+            try await service.ok("ReplicateSecretToRegions", request)
             let pending = try service.store.pendingDeliveries(to: other, after: 0)
             try await service.propose(.settle(region: other, pending.map { Settlement($0, result) }))
-            let told = try await status(service.ok("DescribeSecret", ["SecretId": "s"]))
-            #expect(told == [row("Failed", "Replication failed: \(reason)", key: "alias/own")])
+            let reported = try await status(service.ok("DescribeSecret", ["SecretId": "s"]))
+            #expect(reported == [row("Failed", "Replication failed: \(reason)", key: "alias/own")])
         }
     }
 
@@ -100,11 +100,11 @@ struct ReplicationOperationsTests {
             try await refusal("ap-south-1") == .parameter("Invalid replica region. This cluster is not paired with another one for ap-south-1."))
     }
 
-    @Test func `the keys of one region open nothing of the other`() async throws {
+    @Test func `one region's keys cannot decrypt another region's values`() async throws {
         let (home, away) = (try await service(), try await service())
         try await home.create("s", "a value", ["AddReplicaRegions": regions])
         let copies = try home.store.pendingDeliveries(to: other, after: 0).map {
-            try away.store.replica(of: try home.store.open($0))
+            try away.store.encryptedReplica(of: try home.store.decryptDelivery($0))
         }
         guard case .session(let session, _)? = try await away.propose(.beginSession(from: other)).regionAnswer else {
             Issue.record("a paired region may deliver")
@@ -166,7 +166,7 @@ struct ReplicationOperationsTests {
 }
 
 extension TestService {
-    /// What operators and other regions do.
+    /// Proposes a region command, as an operator or another region would, and waits until it is visible.
     @discardableResult
     fileprivate func propose(_ command: RegionCommand) async throws -> Outcome {
         guard let account = AccountID(Self.account) else { preconditionFailure("twelve digits are an account") }

@@ -5,7 +5,7 @@ import Testing
 
 @testable import State
 
-@Suite("Who has forced a replica")
+@Suite("The stored requester of a forced replica")
 struct ReplicationRequesterTests {
     private static let scope = ARNScope(region: "r")
 
@@ -15,13 +15,13 @@ struct ReplicationRequesterTests {
             userAgent: nil, referer: nil)
     }
 
-    @Test("its bytes never change")
+    @Test("the encoding is stable")
     func bytes() {
         let parts: [[UInt8]] = [[1, 11, 1, 49, 1, 75, 2, 1, 105, 1, 110, 1, 47], [0, 0, 0, 0, 0, 0, 0, 5], [1, 1, 97, 0, 0]]
         #expect(requester(.user(Principal.User(id: "i", name: "n"))).encode() == Array(parts.joined()))
     }
 
-    @Test("a session comes back with all that narrows it, and a beginning of its bytes is refused")
+    @Test("a session round-trips with all its restrictions, and truncated input is refused")
     func session() {
         var session = Session(.role(id: "i", name: "n"), name: "s", issuedAt: 1, expiresAt: 2)
         session.policy = "{}"

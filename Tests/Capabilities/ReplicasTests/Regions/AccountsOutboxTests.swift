@@ -7,9 +7,9 @@ import Testing
 
 @testable import State
 
-@Suite("Accounts on their way to another region", .timeLimit(.minutes(3)))
+@Suite("Sending accounts to another region", .timeLimit(.minutes(3)))
 struct AccountsOutboxTests {
-    /// Writes groups, or deletes them.
+    /// Writes the numbered groups, or deletes them if `path` is nil.
     private func change(_ numbers: Range<Int>, path: String?, in region: TestRegion) async throws {
         let account = try #require(TestRegion.account)
         let revision = try #require(try region.store.identities(of: account, after: .max)).revision
@@ -20,28 +20,28 @@ struct AccountsOutboxTests {
         try await region.propose(.changeIdentities(ChangeIdentities(basis: AccessBasis(account: account, revision: revision), rows: rows)))
     }
 
-    /// A new session, until the two are alike.
+    /// Runs a new delivery session until both regions match.
     ///
-    /// - Returns: How many pages of digests were asked for, and how many rows were sent.
+    /// - Returns: The number of digest pages requested, and the number of rows sent.
     private func session(from home: TestRegion, to other: TestRegion) async throws -> [Int] {
         let session = try await other.home.beginSession(from: home.name).number
         var (outbox, pages, rows) = (AccountsOutbox(to: other.name, of: home.home), 0, 0)
-        while let question = try await outbox.next(mayBegin: false) {
-            if case .list = question { pages += 1 }
-            if case .store(_, let part) = question { rows += part.rows.count }
-            try outbox.settle(try await other.home.take(Delivery(session: session, subject: .accounts, batch: question.encode()), from: home.name))
+        while let request = try await outbox.next(canStartRound: false) {
+            if case .list = request { pages += 1 }
+            if case .store(_, let part) = request { rows += part.rows.count }
+            try outbox.handleResponse(try await other.home.receive(Delivery(session: session, subject: .accounts, batch: request.encode()), from: home.name))
         }
         let account = try #require(TestRegion.account)
         #expect(try [RowDigest](of: account, in: home.store).digest == [RowDigest](of: account, in: other.store).digest)
         return [pages, rows]
     }
 
-    @Test("digests find what differs, and nothing else is sent")
+    @Test("only rows whose digests differ are sent")
     func digests() async throws {
         let (home, other) = (try await TestRegion("us-east-1"), try await TestRegion("eu-west-1"))
         try await home.add(other, try await other.token())
-        try await home.desk.shareAccounts(with: other.name)
-        try await other.desk.followAccounts(of: home.name)
+        try await home.admin.shareAccounts(with: other.name)
+        try await other.admin.followAccounts(of: home.name)
         for start in [0, 700, 1_400] { try await change(start..<start + 700, path: "/", in: home) }
         #expect(try await session(from: home, to: other) == [1, 2_100])
         #expect(try await session(from: home, to: other) == [0, 0])
@@ -52,19 +52,19 @@ struct AccountsOutboxTests {
         await other.stop()
     }
 
-    @Test("the bytes of a part never change, and a beginning of them is refused")
+    @Test("a part has a stable encoding, and truncated input is refused")
     func bytes() throws {
         let secret = SecretBytes(copying: "s".utf8.span.bytes)
-        let part = OpenPart(
+        let part = PlaintextAccountPart(
             isFirst: true, isLast: false, rows: [.init(key: [2], content: [7], secrets: [secret])],
             rootKeys: [.init(id: "A", isActive: true, secret: secret)])
-        let bytes = AccountsQuestion.store(try #require(TestRegion.account), part).encode().withUnsafeBytes { [UInt8]($0) }
+        let bytes = AccountsRequest.store(try #require(TestRegion.account), part).encode().withUnsafeBytes { [UInt8]($0) }
         let rest: [UInt8] = [1, 0, 1, 1, 2, 1, 1, 7, 1, 1, 115, 1, 1, 65, 1, 1, 115]
         let expected = [4, 12] + Array("123456789012".utf8) + rest
         #expect(bytes == expected)
         for count in 0..<bytes.count {
             let cut = Array(bytes.prefix(count))
-            #expect(throws: DecodingFailure.self) { try AccountsQuestion(decoding: cut.span.bytes) }
+            #expect(throws: DecodingFailure.self) { try AccountsRequest(decoding: cut.span.bytes) }
         }
     }
 }

@@ -19,7 +19,7 @@ import struct Raft.NodeID
 
 @Suite("Pairing two regions over TLS on loopback", .timeLimit(.minutes(3)))
 struct PairingTests {
-    /// Runs `body` with two regions that do not know each other.
+    /// Runs `body` with two unpaired regions.
     private func withRegions(_ body: (_ here: TestRegion, _ there: TestRegion) async throws -> Void) async throws {
         let (here, there) = (try await TestRegion("us-east-1"), try await TestRegion("eu-west-1"))
         let result: Result<Void, any Error>
@@ -29,28 +29,28 @@ struct PairingTests {
         try result.get()
     }
 
-    /// The sentence with which `body` fails; nil if it does not.
+    /// Returns the message that `body` fails with, or nil if it succeeds.
     private func refusal(_ body: () async throws -> Void) async throws -> String? {
         do {
             try await body()
             return nil
-        } catch let failure as PairingFailure {
+        } catch let failure as RegionAdminFailure {
             return failure.description
         }
     }
 
-    @Test("each region learns the other's cluster, authority and addresses, and the link works")
-    func whole() async throws {
+    @Test("each region learns the other's cluster, CA and addresses, and the link works")
+    func successfulPairing() async throws {
         try await withRegions { here, there in
             try await here.add(there, try await there.token())
             let (known, knownThere) = (try #require(try here.store.region("eu-west-1")), try #require(try there.store.region("us-east-1")))
-            #expect(try known.region == there.home.card() && knownThere.region == here.home.card())
-            #expect(try await here.desk.list().map(\.problem) == [nil])
-            #expect(try await there.desk.list().map(\.problem) == [nil])
+            #expect(try known.region == there.home.regionInfo() && knownThere.region == here.home.regionInfo())
+            #expect(try await here.admin.list().map(\.problem) == [nil])
+            #expect(try await there.admin.list().map(\.problem) == [nil])
         }
     }
 
-    @Test("who lost the answer asks again with the same token; a third region cannot use it")
+    @Test("a region can retry with the same token, but a third region cannot use it")
     func usedToken() async throws {
         try await withRegions { here, there in
             let token = try await there.token()
@@ -63,10 +63,10 @@ struct PairingTests {
         }
     }
 
-    @Test("a token that was never made, or has expired, pairs nobody")
+    @Test("an unknown or expired token is refused")
     func badTokens() async throws {
         try await withRegions { here, there in
-            let authority = try Certificate(pem: try #require(try there.home.card()).authorityPEM)
+            let authority = try Certificate(pem: try #require(try there.home.regionInfo()).authorityPEM)
             let tokens = [RegionToken.make(authority: authority), try await there.token(seconds: -1)]
             for token in tokens {
                 #expect(try await refusal { try await here.add(there, token) }?.contains("the token is unknown, expired or used up") == true)
@@ -75,7 +75,7 @@ struct PairingTests {
         }
     }
 
-    @Test("a cluster of another authority than the token's is told nothing")
+    @Test("nothing is sent to a cluster whose CA does not match the token")
     func otherAuthority() async throws {
         try await withRegions { here, there in
             let third = try await TestRegion("ap-south-1")
@@ -86,104 +86,104 @@ struct PairingTests {
         }
     }
 
-    @Test("names that do not fit are refused in a sentence")
+    @Test("invalid or conflicting region names are refused with a reason")
     func names() async throws {
         try await withRegions { here, there in
             let token = try await there.token()
             func add(_ name: String) async throws {
-                try await here.desk.add(name, endpoints: [there.address], ownEndpoints: nil, token: (token.key, token.authority))
+                try await here.admin.add(name, endpoints: [there.address], ownEndpoints: nil, token: (token.key, token.authority))
             }
             #expect(try await refusal { try await add("us-east-1") }?.contains("own region") == true)
             #expect(try await refusal { try await add("eu-west-2") }?.contains("serves another region than the one that you named") == true)
             let long = String(repeating: "a", count: 129)
-            #expect(try await refusal { try await add(long) }?.contains("no name of a region") == true)
-            #expect(try await refusal { try await here.desk.remove(long) }?.contains("no name of a region") == true)
-            #expect(try await refusal { try await here.desk.setPaused(true, long) }?.contains("no name of a region") == true)
+            #expect(try await refusal { try await add(long) }?.contains("invalid region name") == true)
+            #expect(try await refusal { try await here.admin.remove(long) }?.contains("invalid region name") == true)
+            #expect(try await refusal { try await here.admin.setPaused(true, long) }?.contains("invalid region name") == true)
             let many = Array(repeating: there.address, count: 65)
             #expect(
                 try await refusal {
-                    try await here.desk.add("eu-west-1", endpoints: many, ownEndpoints: nil, token: (token.key, token.authority))
+                    try await here.admin.add("eu-west-1", endpoints: many, ownEndpoints: nil, token: (token.key, token.authority))
                 }?.contains("64 addresses") == true)
             let twin = try await TestRegion("eu-west-1")
             try await here.add(there, token)
             #expect(try await refusal { try await here.add(twin, try await twin.token()) }?.contains("remove that one first") == true)
-            #expect(try here.store.region("eu-west-1")?.region == there.home.card())
+            #expect(try here.store.region("eu-west-1")?.region == there.home.regionInfo())
             await twin.stop()
         }
     }
 
-    @Test("the certificate of a paired region opens the link for regions, and not that of the cluster's own nodes")
+    @Test("a paired region's certificate opens the region link, but not the peer link")
     func onlyRegions() async throws {
         try await withRegions { here, there in
             try await here.add(there, try await there.token())
             let credential = try await here.home.credential()
-            let authority = try #require(try there.home.card()).authorityPEM
+            let authority = try #require(try there.home.regionInfo()).authorityPEM
             func greet(as name: String) async throws {
                 let link = try await RegionLink.open(to: there.address, frameBytesMax: 1_024, on: MultiThreadedEventLoopGroup.singleton) {
                     () throws(TLSError) in
                     try TLSContext.peer(credential: credential, trusting: authority, applicationProtocol: name) { _ in true }.makeSessionToAnyPeer()
                 }
-                _ = try await link.greet(telling: Introduction(members: RegionMembers(), level: .newest))
+                _ = try await link.greet(with: GreetingRequest(members: RegionMembers(), level: .newest))
             }
             try await greet(as: RegionProtocol.link)
             await #expect(throws: RegionLinkFailure.notPaired) { try await greet(as: WireFormat.applicationProtocol) }
         }
     }
 
-    @Test("a caller with a token takes no other region's place, whatever it says of itself")
+    @Test("a caller with a valid token cannot replace another region")
     func impostor() async throws {
         try await withRegions { here, there in
             try await here.add(there, try await there.token())
             let third = try await TestRegion("ap-south-1")
             let token = try await there.token()
-            var card = try #require(try third.home.card())
+            var card = try #require(try third.home.regionInfo())
             for (name, clusterID) in [
                 ("us-east-1", here.store.keyring.clusterID), ("us-east-1", card.clusterID), ("sa-east-1", here.store.keyring.clusterID),
             ] {
                 (card.name, card.clusterID) = (name, clusterID)
-                let pairing = Pairing(
+                let pairing = PairingClient(
                     region: "eu-west-1", token: token.key, authority: token.authority, caller: card, group: MultiThreadedEventLoopGroup.singleton)
-                #expect(try await refusal { _ = try await pairing.ask([there.address]) }?.contains("remove that one there first") == true)
+                #expect(try await refusal { _ = try await pairing.pair([there.address]) }?.contains("remove that one there first") == true)
             }
-            #expect(try there.store.regions().map(\.region) == [here.home.card()])
+            #expect(try there.store.regions().map(\.region) == [here.home.regionInfo()])
             await third.stop()
         }
     }
 
-    @Test("a region that can be called may not fetch")
+    @Test("a region that can be dialled may not fetch")
     func fetching() async throws {
         try await withRegions { here, there in
             try await here.add(there, try await there.token())
             let region = try #require(try here.store.region("eu-west-1")).region
-            let link = try await RegionCaller(home: here.home, region: region, group: MultiThreadedEventLoopGroup.singleton).call().link
+            let link = try await RegionDialer(home: here.home, region: region, group: MultiThreadedEventLoopGroup.singleton).connect().link
             for kind in [RegionFrameKind.openSession, .fetch] {
                 await #expect(throws: RegionRefusal.malformed) {
-                    try await link.ask(kind, SessionStart(number: 1, history: 1).body, expecting: .fetched) { _ in }
+                    try await link.send(kind, SessionStart(number: 1, historyID: 1).body, expecting: .fetched) { _ in }
                 }
             }
         }
     }
 
-    @Test("a region is told the addresses that its operator's colleague gave for it, and no others")
+    @Test("a region advertises only the addresses given at pairing")
     func ownEndpoints() async throws {
         try await withRegions { here, there in
             let given = [try #require(NodeAddress(host: "localhost", port: here.address.port))]
             let token = try await there.token()
-            try await here.desk.add(there.name, endpoints: [there.address], ownEndpoints: given, token: (token.key, token.authority))
+            try await here.admin.add(there.name, endpoints: [there.address], ownEndpoints: given, token: (token.key, token.authority))
             let region = try #require(try there.store.region(here.name)).region
             #expect(region.endpoints == given)
-            let caller = RegionCaller(home: there.home, region: region, group: MultiThreadedEventLoopGroup.singleton)
-            #expect(try await caller.call().greeting.endpoints == given)
+            let caller = RegionDialer(home: there.home, region: region, group: MultiThreadedEventLoopGroup.singleton)
+            #expect(try await caller.connect().greeting.endpoints == given)
         }
     }
 
-    @Test("a node that was removed speaks for its region no more, once the other one has heard of it")
+    @Test("a removed node is refused once the other region learns of the removal")
     func removedNode() async throws {
         try await withRegions { here, there in
             try await here.add(there, try await there.token())
             let region = try #require(try here.store.region(there.name)).region
-            func call(as home: HomeCluster) async throws {
-                _ = try await RegionCaller(home: home, region: region, group: MultiThreadedEventLoopGroup.singleton).call()
+            func call(as home: LocalClusterContext) async throws {
+                _ = try await RegionDialer(home: home, region: region, group: MultiThreadedEventLoopGroup.singleton).connect()
             }
             let (key, hash) = (try PrivateKey.generateP256(), SHA256.hash("token".utf8.span.bytes))
             try await here.propose(.cluster(.createJoinToken(hash: hash, expiresAt: TestRegion.now.adding(milliseconds: 60_000))))
@@ -192,7 +192,7 @@ struct PairingTests {
             let identity = try NodeIdentity(
                 first: NodeID(2), key: key, of: try #require(try here.store.clusterRecord()), keyring: here.store.keyring,
                 now: TestRegion.now.millisecondsSince1970 / 1_000 - 60)
-            let second = HomeCluster(here.secrets, clock: { TestRegion.now }) { identity.credential }
+            let second = LocalClusterContext(here.secrets, clock: { TestRegion.now }) { identity.credential }
             try await call(as: second)
             try await here.propose(.cluster(.removeNode(NodeID(2))))
             try await call(as: here.home)
@@ -200,31 +200,31 @@ struct PairingTests {
             await #expect(throws: RegionLinkFailure.self) { try await call(as: second) }
             try await call(as: here.home)
 
-            // Nor is it called: to this region, the only node of the other one is a removed one now.
+            // A removed node is not dialled either: this region now considers the other region's only node removed.
             let others = RegionMembers(active: [NodeID(2)], removedAt: TestRegion.now.adding(milliseconds: 60_000))
             try await here.propose(.region(.setMembers(others, region: there.name)))
             await #expect(throws: RegionLinkFailure.wrongCluster) { try await call(as: here.home) }
-            // Its operator can let it in again.
+            // Pairing again restores access.
             try await here.add(there, try await there.token())
             try await call(as: here.home)
         }
     }
 
-    @Test("a region that was removed is let in no more, by its certificate or by its old token")
+    @Test("a removed region is refused, with its certificate or its old token")
     func removed() async throws {
         try await withRegions { here, there in
             let token = try await there.token()
             try await here.add(there, token)
-            let caller = RegionCaller(
+            let caller = RegionDialer(
                 home: here.home, region: try #require(try here.store.region("eu-west-1")).region, group: MultiThreadedEventLoopGroup.singleton)
-            let link = try await caller.call().link
-            try await there.desk.remove("us-east-1")
-            // The link that is there ends at the next question, and no other comes.
-            await #expect(throws: RegionLinkFailure.self) { try await link.greet(telling: Introduction(members: RegionMembers(), level: .newest)) }
-            await #expect(throws: RegionLinkFailure.notPaired) { try await caller.call() }
+            let link = try await caller.connect().link
+            try await there.admin.remove("us-east-1")
+            // The existing link closes on the next request, and new links are refused.
+            await #expect(throws: RegionLinkFailure.self) { try await link.greet(with: GreetingRequest(members: RegionMembers(), level: .newest)) }
+            await #expect(throws: RegionLinkFailure.notPaired) { try await caller.connect() }
             #expect(try await refusal { try await here.add(there, token) }?.contains("used up") == true)
-            #expect(try await here.desk.list().map(\.problem) == ["does not know this cluster, or no longer; pair the two again"])
-            #expect(try await refusal { try await there.desk.remove("us-east-1") }?.contains("no region 'us-east-1' is paired") == true)
+            #expect(try await here.admin.list().map(\.problem) == ["does not know this cluster, or no longer; pair the two again"])
+            #expect(try await refusal { try await there.admin.remove("us-east-1") }?.contains("no region 'us-east-1' is paired") == true)
         }
     }
 }

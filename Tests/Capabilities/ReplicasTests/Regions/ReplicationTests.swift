@@ -14,13 +14,13 @@ import struct Raft.NodeID
 
 @testable import State
 
-@Suite("Secrets on their way between two paired regions", .timeLimit(.minutes(3)))
+@Suite("Replicating secrets between two paired regions", .timeLimit(.minutes(3)))
 struct ReplicationTests {
     private let secret: SecretReference
 
     init() throws { secret = SecretReference(name: try #require(SecretName("app/db")), suffix: try #require(ARNSuffix("AbCdEf"))) }
 
-    /// Runs `body` with two paired regions, each with a leader, which begins its work after `before`.
+    /// Runs `body` with two paired regions. Each region's leader task starts after `before` returns.
     private func withPair(
         canBeDialled: Bool = true, before: (_ here: TestRegion, _ there: TestRegion) async throws -> Void = { _, _ in },
         _ body: (_ here: TestRegion, _ there: TestRegion) async throws -> Void
@@ -41,11 +41,11 @@ struct ReplicationTests {
     }
 
     private func replicate(_ secret: SecretReference, from region: TestRegion, to other: TestRegion) async throws {
-        try await region.propose(.region(.addReplicas(secret, ReplicaRequest([ReplicaRequest.Place(region: other.name)]))))
+        try await region.propose(.region(.addReplicas(secret, ReplicaRequest([ReplicaRequest.Target(region: other.name)]))))
     }
 
-    @Test("a value written in one region is read in the other, and so is the next", arguments: [true, false])
-    func whole(canBeDialled: Bool) async throws {
+    @Test("successive writes in one region can be read in the other", arguments: [true, false])
+    func successiveWrites(canBeDialled: Bool) async throws {
         try await withPair(canBeDialled: canBeDialled) { here, there in
             try await here.write("first", to: secret)
             try await replicate(secret, from: here, to: there)
@@ -57,7 +57,7 @@ struct ReplicationTests {
         }
     }
 
-    /// `there` cannot dial `here`, which fetches.
+    /// If `canBeDialled` is false, `there` cannot dial `here`, so `here` fetches instead.
     @Test("replicas go in both directions", arguments: [true, false])
     func bothDirections(canBeDialled: Bool) async throws {
         try await withPair(canBeDialled: canBeDialled) { here, there in
@@ -68,7 +68,7 @@ struct ReplicationTests {
         }
     }
 
-    @Test("what a leader fetches goes through the log of its leadership, which refuses it when that is over")
+    @Test("fetched changes are proposed through the leader's term-scoped log")
     func fetchedAsLeader() async throws {
         try await withPair(canBeDialled: false) { here, there in
             try await there.write("from there", to: secret)
@@ -79,74 +79,75 @@ struct ReplicationTests {
         }
     }
 
-    @Test("a read of a replica is told to a region that knows of such news, and to no other", arguments: [true, false])
+    @Test("replica reads are reported only to a region whose level supports them", arguments: [true, false])
     func reads(canBeDialled: Bool) async throws {
         try await withPair(canBeDialled: canBeDialled) { here, there in
             try await here.write("first", to: secret)
             try await replicate(secret, from: here, to: there)
             await eventually("the value is there") { try there.record(secret) != nil }
             var day = TestRegion.now.adding(days: -400).day
-            /// What the primary knows once the news of a read on the next day waits no more.
-            func told() async throws -> UTCDay? {
+            /// Records a read on the next day, waits until no delivery is pending, and returns the day that the primary
+            /// knows.
+            func reportNextRead() async throws -> UTCDay? {
                 day = day.start.adding(days: 1).day
-                try await there.noteRead(of: secret, on: day)
+                try await there.recordRead(of: secret, on: day)
                 await eventually("nothing waits") { try there.store.pendingDeliveries(to: here.name, after: 0).isEmpty }
                 await here.home.handle.waitUntilVisible()
                 return try here.record(secret)?.replication?.replicas.first?.lastAccessedDay
             }
-            #expect(try await told() == nil)
+            #expect(try await reportNextRead() == nil)
 
-            // The links stay, and hear of it with the next greeting.
+            // The links stay open, and learn of the new level from the next greeting.
             for region in [here, there] { region.log.raise(to: .v0_7) }
             var known: UTCDay?
-            for _ in 0..<300 where known == nil { known = try await told() }
+            for _ in 0..<300 where known == nil { known = try await reportNextRead() }
             #expect(known == day)
         }
     }
 
-    @Test("what changes while a region is paused waits, and comes when it goes on")
+    @Test("changes queue while a region is paused, and are delivered when it resumes")
     func paused() async throws {
         try await withPair { here, there in
             try await here.write("first", to: secret)
             try await replicate(secret, from: here, to: there)
-            // An answer may come before readers see what it tells of.
+            // A write may be acknowledged before it is visible to readers.
             await eventually("the first value is there") { try there.read(secret) == "first" }
             await eventually("nothing waits") { try here.store.backlog(of: there.name).count == 0 }
-            try await here.desk.setPaused(true, there.name)
+            try await here.admin.setPaused(true, there.name)
             try await here.write("second", to: secret)
-            let overview = try #require(try await here.desk.list().first)
+            let overview = try #require(try await here.admin.list().first)
             #expect(overview.record.isPaused && overview.lag.changeCount == 1 && overview.problem == nil)
             #expect(try there.read(secret) == "first")
-            try await here.desk.setPaused(false, there.name)
+            try await here.admin.setPaused(false, there.name)
             await eventually("the second value is there") { try there.read(secret) == "second" }
         }
     }
 
-    @Test("replicas of a lost region are promoted at once, and what that region sends when it comes back changes nothing in them")
+    @Test("replicas of a lost region are promoted together, and ignore its later deliveries")
     func lost() async throws {
         try await withPair { here, there in
             try await here.write("first", to: secret)
             try await replicate(secret, from: here, to: there)
             await eventually("the value is there") { try there.read(secret) == "first" }
-            try await here.desk.setPaused(true, there.name)
+            try await here.admin.setPaused(true, there.name)
             try await here.write("never arrives", to: secret)
-            #expect(try await there.desk.promotionPlan(from: here.name).replicas.count == 1)
-            #expect(try await there.desk.promote(from: here.name).replicas.count == 1)
+            #expect(try await there.admin.promotionPlan(from: here.name).replicas.count == 1)
+            #expect(try await there.admin.promote(from: here.name).replicas.count == 1)
             try await there.write("goes its own way", to: secret)
-            try await here.desk.setPaused(false, there.name)
+            try await here.admin.setPaused(false, there.name)
             await eventually("the former primary knows") { try here.store.backlog(of: there.name).count == 0 }
             #expect(try here.read(secret) == "never arrives" && there.read(secret) == "goes its own way")
-            #expect(try await there.desk.promotionPlan(from: here.name).replicas.isEmpty)
+            #expect(try await there.admin.promotionPlan(from: here.name).replicas.isEmpty)
         }
     }
 
-    @Test("at rest, the keys of one region open nothing of the other", arguments: [true, false])
+    @Test("one region's keys cannot decrypt the other's data at rest", arguments: [true, false])
     func atRest(canBeDialled: Bool) async throws {
         try await withPair(
             canBeDialled: canBeDialled,
             before: { here, there in
-                try await there.desk.shareAccounts(with: here.name)
-                try await here.desk.followAccounts(of: there.name)
+                try await there.admin.shareAccounts(with: here.name)
+                try await here.admin.followAccounts(of: there.name)
             }
         ) { here, there in
             let account = try #require(TestRegion.account)
@@ -161,14 +162,14 @@ struct ReplicationTests {
                 for opener in [here, there] {
                     let keyring = opener.store.keyring
                     let value = try? keyring.decrypt(stored.value, for: stored.version.context)
-                    let half = try? keyring.unwrapCredential(key.span.bytes, accessKeyID: "A", account: account.description)
-                    #expect((value != nil) == (opener === holder) && (half != nil) == (opener === holder))
+                    let secretAccessKey = try? keyring.unwrapCredential(key.span.bytes, accessKeyID: "A", account: account.description)
+                    #expect((value != nil) == (opener === holder) && (secretAccessKey != nil) == (opener === holder))
                 }
             }
         }
     }
 
-    @Test("a region tells where its nodes are now, and what the operator gave stays known")
+    @Test("a region reports its nodes' current addresses, and configured ones are kept")
     func addresses() async throws {
         func nameOfAddress(_ region: TestRegion) throws -> NodeAddress { try #require(NodeAddress(host: "localhost", port: region.address.port)) }
         try await withPair(before: { _, there in
@@ -179,14 +180,14 @@ struct ReplicationTests {
         }
     }
 
-    @Test("a new leader ends the sessions of the one before, which delivers nothing more")
+    @Test("a new leader's session fences off the previous leader's deliveries")
     func leaders() async throws {
         try await withPair { here, there in
             let old = try await there.home.beginSession(from: here.name)
             let new = try await there.home.beginSession(from: here.name)
-            await #expect(throws: RegionRefusal.sessionEnded) { try await there.home.take([].encode(), from: here.name, session: old.number) }
-            #expect(try await there.home.take([].encode(), from: here.name, session: new.number) == [])
-            // The real leader begins its own again.
+            await #expect(throws: RegionRefusal.sessionEnded) { try await there.home.receive([].encode(), from: here.name, session: old.number) }
+            #expect(try await there.home.receive([].encode(), from: here.name, session: new.number) == [])
+            // The real leader starts a new session.
             try await here.write("first", to: secret)
             try await replicate(secret, from: here, to: there)
             await eventually("the value is there") { try there.read(secret) == "first" }
@@ -194,7 +195,7 @@ struct ReplicationTests {
     }
 }
 
-/// Waits until `condition` holds; records an issue when it does not within a time that no slow machine needs.
+/// Polls until `condition` holds. Records an issue after a timeout that is long enough for slow machines.
 func eventually(_ what: Comment, sourceLocation: SourceLocation = #_sourceLocation, _ condition: () async throws -> Bool) async {
     let deadline = ContinuousClock.now + .seconds(30)
     while await (try? condition()) != true {
@@ -202,7 +203,7 @@ func eventually(_ what: Comment, sourceLocation: SourceLocation = #_sourceLocati
             Issue.record(what, sourceLocation: sourceLocation)
             return
         }
-        // Only the pace of looking: nothing is concluded from it.
+        // This is only the polling interval; no assertion depends on it.
         try? await Task.sleep(for: .milliseconds(2))
     }
 }

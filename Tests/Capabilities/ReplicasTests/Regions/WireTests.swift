@@ -13,7 +13,7 @@ import struct Raft.NodeID
 
 @testable import State
 
-@Suite("What regions say to each other, as bytes")
+@Suite("The wire format between regions")
 struct WireTests {
     private static func frames(_ parts: [[UInt8]], byteCountMax: Int = 100) throws -> [RegionFrame] {
         var assembler = RegionFrameAssembler(byteCountMax: byteCountMax)
@@ -22,7 +22,7 @@ struct WireTests {
         return frames
     }
 
-    @Test("a frame is put together from whatever parts it comes in")
+    @Test("a frame is reassembled from any fragments")
     func parts() throws {
         let bytes = Array(RegionFrame(kind: .greet, body: ByteBuffer(bytes: [7, 8, 9])).encode().readableBytesView)
         #expect(bytes == [0, 0, 0, 4, 3, 7, 8, 9])
@@ -33,7 +33,7 @@ struct WireTests {
         #expect(try Self.frames([Array(bytes.dropLast())]).isEmpty, "it is cut")
     }
 
-    @Test("frames that are too long, unknown, empty, or followed by more are refused")
+    @Test("oversized, unknown and empty frames, and trailing bytes, are refused")
     func malformed() {
         #expect(throws: DecodingFailure.limitExceeded) { try Self.frames([[0, 0, 0, 101, 3]]) }
         #expect(throws: DecodingFailure.limitExceeded) { try Self.frames([[0, 0, 0, 0, 3]]) }
@@ -41,19 +41,19 @@ struct WireTests {
         #expect(throws: DecodingFailure.trailingBytes) { try Self.frames([[0, 0, 0, 2, 3, 1, 1]]) }
     }
 
-    @Test("greetings, sessions and deliveries come back as they were")
+    @Test("greetings, sessions and deliveries round-trip")
     func messages() throws {
         let members = RegionMembers(active: [1, 3].map(NodeID.init), removedAt: Timestamp(millisecondsSince1970: 5))
-        let (old, new) = (Introduction(members: members, level: .v0_5), Introduction(members: members, level: .v0_6))
-        #expect(try Introduction(decoding: old.body) == old && Introduction(decoding: new.body) == new)
+        let (old, new) = (GreetingRequest(members: members, level: .v0_5), GreetingRequest(members: members, level: .v0_6))
+        #expect(try GreetingRequest(decoding: old.body) == old && GreetingRequest(decoding: new.body) == new)
         #expect(Array(new.body.readableBytesView) == Array(old.body.readableBytesView) + [0, 5])
         let endpoints = [try #require(NodeAddress("node.example:8444")), try #require(NodeAddress("[::1]:1"))]
-        let greeting = Greeting(isDialled: true, endpoints: endpoints, members: members)
-        #expect(try Greeting(decoding: greeting.body) == greeting)
+        let greeting = GreetingResponse(dialsCaller: true, endpoints: endpoints, members: members)
+        #expect(try GreetingResponse(decoding: greeting.body) == greeting)
         var later = greeting.body
         later.writeInteger(UInt64(5))
-        #expect(try Greeting(decoding: later) == greeting, "a later release may say more")
-        let start = SessionStart(number: 5, history: 6)
+        #expect(try GreetingResponse(decoding: later) == greeting, "a later release may say more")
+        let start = SessionStart(number: 5, historyID: 6)
         #expect(try SessionStart(decoding: start.body) == start)
         let delivery = try Delivery(decoding: Delivery(session: 7, batch: SecretBytes(copying: "batch".utf8.span.bytes)).body)
         #expect(delivery.session == 7 && delivery.batch.withUnsafeBytes { $0.elementsEqual("batch".utf8) })
@@ -63,7 +63,7 @@ struct WireTests {
         #expect(throws: DecodingFailure.unknownValue) { try [DeliveryResult](decoding: ByteBuffer(bytes: [99])) }
     }
 
-    @Test("a proof is good for one token, one listener and one question")
+    @Test("a proof is bound to one token, one listener and one request")
     func proofs() {
         let (token, other) = (SHA256.hash("a".utf8.span.bytes), SHA256.hash("b".utf8.span.bytes))
         let proof = PairingProof(token: token).proof(of: [1], to: other)
@@ -71,6 +71,6 @@ struct WireTests {
         #expect(proof != PairingProof(token: other).proof(of: [1], to: other))
         #expect(proof != PairingProof(token: token).proof(of: [1], to: token))
         #expect(proof != PairingProof(token: token).proof(of: [2], to: other))
-        #expect(proof != PairingProof(token: token).proof(of: [1], toQuestion: other))
+        #expect(proof != PairingProof(token: token).proof(of: [1], forRequestProof: other))
     }
 }

@@ -11,16 +11,16 @@ import Testing
 
 @Suite("Replicas in other accounts")
 struct AccountReplicaTests {
-    @Test("a copy that comes late changes nothing")
+    @Test("a late copy changes nothing")
     func late() throws {
-        // That the accounts differ is for the API to check.
-        let place = try Place("here")
+        // One account is enough here, since only the API checks that the accounts differ.
+        let place = try RegionFixture("here")
         let (primary, replica) = (SecretReference.of("p"), SecretReference.of("r"))
         func arn(_ secret: SecretReference) -> SecretARN { place.store.scope.arn(account: StoreFixture.account, secret) }
         func apply(_ command: AccountReplicaCommand) throws { #expect(try place.fixture.apply(.accountReplica(command)).failure == nil) }
         func copy(after version: String) throws -> AccountReplicaCommand {
             _ = try place.fixture.put("p", version, value: version)
-            let delivery = try #require(try place.store.pendingCopies(after: 0, but: Postponed(), limit: 1).first).delivery
+            let delivery = try #require(try place.store.pendingCopies(after: 0, skipping: DeliveryBackoff(), limit: 1).first).delivery
             return .copy(primary, position: delivery.position, delivery.copy.mapValues { ReplicaValue(value: $1, fingerprint: .of("f")) })
         }
         try place.create("p", "one")
@@ -31,10 +31,10 @@ struct AccountReplicaTests {
             try apply(command)
             #expect(try place.fixture.record("r")?.version(labelled: .current)?.id.rawValue == "v3")
         }
-        #expect(try place.store.pendingCopies(after: 0, but: Postponed(), limit: 1).isEmpty)
+        #expect(try place.store.pendingCopies(after: 0, skipping: DeliveryBackoff(), limit: 1).isEmpty)
     }
 
-    @Test("the bytes of rows and commands never change")
+    @Test("rows and commands have a stable encoding")
     func bytes() throws {
         let secret = SecretReference.of("n")
         let (create, copy) = (

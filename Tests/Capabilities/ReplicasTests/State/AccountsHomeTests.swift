@@ -9,11 +9,11 @@ import Testing
 
 @Suite("Accounts that follow their home region")
 struct AccountsHomeTests {
-    let here: Place
+    let here: RegionFixture
 
     init() throws {
-        here = try Place("here")
-        for name in ["home", "third", "stranger"] { try here.pair(with: try Place(name)) }
+        here = try RegionFixture("here")
+        for name in ["home", "third", "stranger"] { try here.pair(with: try RegionFixture(name)) }
         try here.apply(.accounts(.follow("home")))
     }
 
@@ -37,7 +37,7 @@ struct AccountsHomeTests {
         return try here.fixture.apply(.changeIdentities(ChangeIdentities(basis: basis, rows: [.init(key: key, content: [1])])))
     }
 
-    @Test("a change in parts shows all at once, and one that was broken off never")
+    @Test("a multi-part change becomes visible atomically, and an aborted one never does")
     func parts() throws {
         try send(1, isLast: false)
         try send(2, isLast: false)
@@ -46,20 +46,20 @@ struct AccountsHomeTests {
         #expect(try rows().keys == [[2, 2], [2, 3]])
     }
 
-    @Test("a change that never ends is dropped at the limit, and the next one is taken")
+    @Test("an unfinished change is dropped at the limit, and the next one is accepted")
     func bound() throws {
-        let (session, size) = (try session("home"), Limits.identityRowsPerChangeMax)
-        for start in stride(from: 0, through: Limits.stagedRowsMax, by: size) {
+        let (session, size) = (try session("home"), StateLimits.identityRowsPerChangeMax)
+        for start in stride(from: 0, through: StateLimits.stagedRowsMax, by: size) {
             let rows = (start..<start + size).map { ChangeIdentities.Row(key: [2] + Array("\($0)".utf8), content: [1]) }
             let part = AccountPart(isFirst: start == 0, isLast: false, rows: rows, rootKeys: [])
             let outcome = try here.apply(.accounts(.store(part, from: "home", session: session)))
-            #expect(outcome == .deliveries([start < Limits.stagedRowsMax ? .done : .incomplete]))
+            #expect(outcome == .deliveries([start < StateLimits.stagedRowsMax ? .done : .incomplete]))
         }
         try send(1, isFirst: false)
         #expect(try rows().keys == [[2, 1]])
     }
 
-    @Test("they are read-only but for last uses, until the pairing ends")
+    @Test("accounts are read-only except for last-use data, until the pairing ends")
     func readOnly() throws {
         try send(1)
         #expect(try change([2, 2]) == .failed(.region(.homeIs("home"))) && change([8, 1]) == .done)
@@ -67,7 +67,7 @@ struct AccountsHomeTests {
         #expect(try change([2, 2]) == .done && here.store.accountsHome() == nil)
     }
 
-    @Test("a root key here keeps its secret, and never comes back to life")
+    @Test("a local root key keeps its secret and is never reactivated")
     func rootKeys() throws {
         try here.fixture.apply(.putAccessKey(PutAccessKey(id: "A", wrappedSecret: [1], isActive: true)))
         for (sent, expected) in [(true, true), (false, false), (true, false)] {
@@ -77,7 +77,7 @@ struct AccountsHomeTests {
         }
     }
 
-    @Test("only the home writes them, and only a region that it shared them with takes over")
+    @Test("only the home region writes accounts, and only one of its followers can take over")
     func fencing() throws {
         func announce(_ region: String, _ promotion: UInt32, _ followers: [String]) throws -> String? {
             let home = AccountsHome(region: region, promotion: promotion, followers: followers)

@@ -9,49 +9,49 @@ import struct Raft.NodeID
 @testable import State
 @testable import StateSupport
 
-@Suite("Regions are paired")
+@Suite("Region pairing in the state")
 struct PairingStateTests {
-    let place: Place
-    let other: Place
+    let place: RegionFixture
+    let other: RegionFixture
 
-    init() throws { (place, other) = (try Place("eu-north-1"), try Place("us-east-1")) }
+    init() throws { (place, other) = (try RegionFixture("eu-north-1"), try RegionFixture("us-east-1")) }
 
     private func token(_ text: String) throws {
         try place.apply(.createToken(key: .of(text), expiresAt: place.fixture.now.adding(milliseconds: 60_000)))
     }
 
-    @Test("a token pairs one cluster, which may ask again")
+    @Test("a token pairs one cluster, which may retry")
     func token() throws {
         try token("t")
-        #expect(try place.apply(.pair(other.card, token: .of("unknown"))) == .failed(.region(.tokenUnknown)))
-        for _ in 0..<2 { #expect(try place.apply(.pair(other.card, token: .of("t"))) == .done) }
-        #expect(try place.store.regions().map(\.region) == [other.card])
-        var third = other.card
+        #expect(try place.apply(.pair(other.regionInfo, token: .of("unknown"))) == .failed(.region(.tokenUnknown)))
+        for _ in 0..<2 { #expect(try place.apply(.pair(other.regionInfo, token: .of("t"))) == .done) }
+        #expect(try place.store.regions().map(\.region) == [other.regionInfo])
+        var third = other.regionInfo
         (third.name, third.clusterID) = ("ap-south-1", "third")
         #expect(try place.apply(.pair(third, token: .of("t"))) == .failed(.region(.tokenUsed)))
         #expect(try place.apply(.remove(region: other.region)) == .done)
-        #expect(try place.apply(.pair(other.card, token: .of("t"))) == .failed(.region(.tokenUsed)), "it was removed since")
+        #expect(try place.apply(.pair(other.regionInfo, token: .of("t"))) == .failed(.region(.tokenUsed)), "it was removed since")
         try token("late")
         place.fixture.now = place.fixture.now.adding(milliseconds: 60_000)
-        #expect(try place.apply(.pair(other.card, token: .of("late"))) == .failed(.region(.tokenExpired)))
+        #expect(try place.apply(.pair(other.regionInfo, token: .of("late"))) == .failed(.region(.tokenExpired)))
     }
 
-    @Test("no cluster takes the place of another, or of this one")
-    func places() throws {
-        #expect(try place.apply(.pair(other.card, token: nil)) == .done)
-        var moved = other.card
+    @Test("a cluster cannot replace a paired region or the local one")
+    func conflicts() throws {
+        #expect(try place.apply(.pair(other.regionInfo, token: nil)) == .done)
+        var moved = other.regionInfo
         moved.endpoints = [.of("elsewhere.example:1")]
         #expect(try place.apply(.pair(moved, token: nil)) == .done)
         #expect(try place.store.region(other.region)?.region == moved)
         for change in [\Region.clusterID, \.authorityPEM, \.name] {
-            var impostor = other.card
+            var impostor = other.regionInfo
             impostor[keyPath: change] = "impostor"
             try token("for \(change)")
             for token in [nil, Digest.of("for \(change)")] {
                 #expect(try place.apply(.pair(impostor, token: token)) == .failed(.region(.regionTaken(other.region))))
             }
         }
-        #expect(try place.apply(.pair(place.card, token: nil)) == .failed(.region(.ownRegion)))
+        #expect(try place.apply(.pair(place.regionInfo, token: nil)) == .failed(.region(.ownRegion)))
         #expect(try place.apply(.setPaused(true, region: other.region)) == .done)
         #expect(try place.store.region(other.region)?.isPaused == true)
         for command in [RegionCommand.setPaused(true, region: "none"), .remove(region: "none"), .beginSession(from: "none")] {
@@ -59,18 +59,18 @@ struct PairingStateTests {
         }
     }
 
-    @Test("a region's nodes are those of its newest word, and who has joined since")
+    @Test("a region's members are those of its latest report, plus nodes that joined since")
     func members() throws {
-        try place.apply(.pair(other.card, token: nil))
-        func tell(_ active: [UInt64], removedAt: Int64) throws -> [UInt64]? {
+        try place.apply(.pair(other.regionInfo, token: nil))
+        func report(_ active: [UInt64], removedAt: Int64) throws -> [UInt64]? {
             let members = RegionMembers(active: active.map(NodeID.init), removedAt: Timestamp(millisecondsSince1970: removedAt))
             #expect(try place.apply(.setMembers(members, region: other.region)) == .done)
             return try place.store.region(other.region)?.members.active.map(\.raw)
         }
-        #expect(try tell([1, 2], removedAt: 0) == [1, 2])
-        #expect(try tell([1, 2, 3], removedAt: 0) == [1, 2, 3])
-        #expect(try tell([1, 3], removedAt: 5_000) == [1, 3])
-        #expect(try tell([1, 2, 3], removedAt: 0) == [1, 3], "it is behind, or was removed")
+        #expect(try report([1, 2], removedAt: 0) == [1, 2])
+        #expect(try report([1, 2, 3], removedAt: 0) == [1, 2, 3])
+        #expect(try report([1, 3], removedAt: 5_000) == [1, 3])
+        #expect(try report([1, 2, 3], removedAt: 0) == [1, 3], "it is behind, or was removed")
         let members = try #require(try place.store.region(other.region)).members
         #expect(members.admits(NodeID(1), issuedAt: 0) && !members.admits(NodeID(2), issuedAt: 4) && members.admits(NodeID(4), issuedAt: 5))
     }

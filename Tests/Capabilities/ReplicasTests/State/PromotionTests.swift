@@ -9,13 +9,13 @@ import Testing
 
 @Suite("Three regions follow the highest promotion")
 struct PromotionTests {
-    let a: Place
-    let b: Place
-    let c: Place
+    let a: RegionFixture
+    let b: RegionFixture
+    let c: RegionFixture
 
-    /// The primary is in `a`. `b` had its replica before `c` got one.
+    /// The primary is in `a`. `b` gets its replica before `c` does.
     init() throws {
-        (a, b, c) = (try Place("a"), try Place("b"), try Place("c"))
+        (a, b, c) = (try RegionFixture("a"), try RegionFixture("b"), try RegionFixture("c"))
         for (one, other) in [(a, b), (a, c), (b, c)] { try one.pair(with: other) }
         try a.create("s", "one", replicas: ReplicaRequest([.init(region: "b")]))
         try TestDelivery.all(from: a, to: b)
@@ -23,14 +23,15 @@ struct PromotionTests {
         for place in [b, c] { try TestDelivery.all(from: a, to: place) }
     }
 
-    private func promote(_ place: Place, from lost: Place) throws {
+    private func promote(_ place: RegionFixture, from lost: RegionFixture) throws {
         try place.apply(.beginPromotion(from: lost.region, number: try place.store.promotionPlan(from: lost.region).number))
         #expect(try place.apply(.takeOver(.of("s"))).failure == nil)
         _ = try place.fixture.put("s", "of-\(place.region)", value: place.region)
     }
 
-    /// All links are back, in any order: one primary is left, and after `rejoin` all are like it.
-    private func expectAllFollow(_ winner: Place, seed: UInt64) throws {
+    /// Delivers over all links in random order. Expects one primary to remain, and all regions to match it after
+    /// `rejoin`.
+    private func expectAllFollow(_ winner: RegionFixture, seed: UInt64) throws {
         var generator = SplitMix(seed: seed)
         func deliver() throws {
             let links = [(a, b), (a, c), (b, a), (b, c), (c, a), (c, b)]
@@ -48,20 +49,20 @@ struct PromotionTests {
         #expect(try winner.replication("s")?.replicas.map(\.status) == [.inSync, .inSync])
     }
 
-    @Test("the third follows by itself", arguments: sampled(1...6))
+    @Test("the third region follows automatically", arguments: sampled(1...6))
     func one(seed: UInt64) throws {
         try promote(b, from: a)
         try expectAllFollow(b, seed: seed)
     }
 
-    @Test("of two that were promoted at once, one is left", arguments: sampled(1...12))
+    @Test("only one of two concurrent promotions wins", arguments: sampled(1...12))
     func tie(seed: UInt64) throws {
         try promote(b, from: a)
         try promote(c, from: a)
         try expectAllFollow(c, seed: seed)
     }
 
-    @Test("a second promotion stands above the first", arguments: sampled(1...12))
+    @Test("a second promotion outranks the first", arguments: sampled(1...12))
     func second(seed: UInt64) throws {
         try promote(c, from: a)
         try TestDelivery.all(from: c, to: b)
@@ -70,7 +71,7 @@ struct PromotionTests {
         try expectAllFollow(b, seed: seed)
     }
 
-    @Test("the former primary does not get a replica back by force")
+    @Test("the former primary cannot force a replica back")
     func force() throws {
         try promote(b, from: a)
         try TestDelivery.all(from: b, to: c)
@@ -79,7 +80,7 @@ struct PromotionTests {
         #expect(try c.content("s") == b.content("s"))
     }
 
-    @Test("a region that has only detached its replica takes no other region's")
+    @Test("a region that only detached its replica cannot take over other replicas")
     func detached() throws {
         try b.apply(.promote(.of("s")))
         try b.apply(.addReplicas(.of("s"), ReplicaRequest([.init(region: "c")], isForced: true)))
@@ -87,7 +88,7 @@ struct PromotionTests {
         #expect(try c.replication("s")?.primaryRegion == "a")
     }
 
-    @Test("a region that was not paired is named in the plan, and follows by force")
+    @Test("an unpaired region is listed in the plan, and follows only when forced")
     func unpaired() throws {
         try b.apply(.remove(region: "c"))
         #expect(try b.store.promotionPlan(from: "a").unpaired == ["c"])
@@ -100,7 +101,7 @@ struct PromotionTests {
         }
     }
 
-    @Test("a third region that was ahead keeps the versions that the promoted one lacks")
+    @Test("a third region that was ahead keeps versions missing from the promoted one")
     func ahead() throws {
         _ = try a.fixture.put("s", "v2", value: "only in c")
         try TestDelivery.all(from: a, to: c)
@@ -110,12 +111,12 @@ struct PromotionTests {
         #expect(try c.fixture.record("s")?.version(VersionID("v2"))?.labels == [])
     }
 
-    @Test("every version that never arrived is named, with a label or without")
+    @Test("the rejoin plan lists every undelivered version, labelled or not")
     func lost() throws {
         let ids = ["v2", "v3", "v4", "v5"]
         for id in ids { _ = try a.fixture.put("s", id, value: id) }
         try promote(b, from: a)
         try TestDelivery.all(from: b, to: a)
-        #expect(try a.store.rejoinPlan("b", keepingHistory: true).secrets.flatMap(\.neverArrived).map(\.rawValue) == ids)
+        #expect(try a.store.rejoinPlan("b", keepingHistory: true).secrets.flatMap(\.undelivered).map(\.rawValue) == ids)
     }
 }

@@ -13,10 +13,10 @@ import struct Raft.NodeID
 @testable import State
 @testable import StateSupport
 
-@Suite("Encodings of what concerns regions")
+@Suite("Encodings of region commands and rows")
 struct RegionFormatTests {
     private static let region = Region(name: "r", clusterID: "c", authorityPEM: "CA", endpoints: [.of("p:1")])
-    private static let given = GivenEndpoints(theirs: [.of("a:1")], ours: [.of("b:2")])
+    private static let given = ConfiguredEndpoints(remote: [.of("a:1")], local: [.of("b:2")])
     private static let members = RegionMembers(active: [NodeID(1), NodeID(3)], removedAt: StoreFixture.start)
     private static let request = ReplicaRequest([.init(region: "r", kmsKeyID: "k"), .init(region: "s")], isForced: true)
     private static let home = AccountsHome(region: "r", promotion: 2, followers: ["s"])
@@ -39,7 +39,7 @@ struct RegionFormatTests {
         return [version("v1", .binary, [.current], ReplicaValue(value: value, fingerprint: .of("f"))), version("v2", .string, [.previous], nil)]
     }
 
-    /// Every command once, with every optional member given, and again with none.
+    /// Every command with all optional fields set, then again with none.
     static let commands: [RegionCommand] = [
         .createToken(key: .of("t"), expiresAt: StoreFixture.start), .pair(region, token: .of("t")), .setPaused(true, region: "r"),
         .setEndpoints([.of("a:1")], region: "r"), .setMembers(members, region: "r"), .remove(region: "r"),
@@ -51,7 +51,7 @@ struct RegionFormatTests {
                 copy(
                     .stored(
                         .init(
-                            request: 9, claim: .replace, promotion: 2, siblings: request.places, kmsKeyID: "k", description: "d", type: "t",
+                            request: 9, claim: .replace, promotion: 2, siblings: request.targets, kmsKeyID: "k", description: "d", type: "t",
                             tags: [SecretTag(key: TagKey("a"), value: "b")],
                             policy: "{}", versions: versions))), copy(.values(versions)), copy(.removed), copy(.detached(request: 9)), copy(.wanted),
             ]),
@@ -59,8 +59,8 @@ struct RegionFormatTests {
         .takeOver(.of("n")), .rejoin(region: "r"), .beginPromotion(from: "r", number: 2),
         .accounts(.share(with: "r")), .accounts(.follow("r")), .accounts(.replace), .accounts(.leave), .accounts(.announce(home, session: 8)),
         .accounts(.store(part, from: "r", session: 8)),
-        // The same with nothing given.
-        .pair(region, token: nil), .pair(region, token: nil, given: given), .pair(region, token: nil, given: GivenEndpoints()),
+        // The same commands without optional fields.
+        .pair(region, token: nil), .pair(region, token: nil, given: given), .pair(region, token: nil, given: ConfiguredEndpoints()),
         .deliver(
             from: "r", session: 8,
             [copy(.stored(.init(request: 9, claim: .none, kmsKeyID: nil, description: nil, type: nil, tags: nil, policy: nil, versions: [])))]),
@@ -81,18 +81,18 @@ struct RegionFormatTests {
             .notReplica, .isPrimary, .hasReplicas(SecretReference.of("n").arn, regions: ["r"]), .tooManyReplicas, .homeIs("r"),
         ].map { .failed(.region($0)) }
 
-    @Test("commands and outcomes come back as they were, and their bytes never change")
+    @Test("commands and outcomes round-trip and have a stable encoding")
     func entries() throws {
         for command in Self.commands {
             let mutation = Mutation.fixed(.region(command))
             #expect(try Mutation(decoding: mutation.encode().span.bytes) == mutation)
         }
         for outcome in Self.outcomes { #expect(try Outcome(decoding: outcome.encode().span.bytes) == outcome) }
-        #expect(Self.mark(Self.commands.map { Mutation.fixed(.region($0)).encode() }) == "b7ef3ab28587")
-        #expect(Self.mark(Self.outcomes.map { $0.encode() }) == "165f84dbcca1")
+        #expect(Self.shortHash(Self.commands.map { Mutation.fixed(.region($0)).encode() }) == "b7ef3ab28587")
+        #expect(Self.shortHash(Self.outcomes.map { $0.encode() }) == "165f84dbcca1")
     }
 
-    @Test("the expiry of a replica's value stands between its fingerprint and its key reference")
+    @Test("a replica value's expiry is encoded between its fingerprint and its key reference")
     func expiry() throws {
         var value = try #require(Self.versions[0].value)
         value.expiry = Expiry(from: Timestamp(millisecondsSince1970: 0), to: Timestamp(millisecondsSince1970: 0x0300))
@@ -103,7 +103,7 @@ struct RegionFormatTests {
         #expect(try Mutation(decoding: mutation.encode().span.bytes) == mutation)
     }
 
-    @Test("so do rows")
+    @Test("rows round-trip and have a stable encoding")
     func rows() throws {
         let record = RegionRecord(
             region: Self.region, given: Self.given, members: Self.members, isPaused: true, session: 1, history: 2, theirHistory: 3,
@@ -118,7 +118,7 @@ struct RegionFormatTests {
             DeliveryRow(position: 1, since: StoreFixture.start, key: key, suffix: SecretReference.of("n").suffix, kind: kind)
         }
         for row in deliveries { #expect(try DeliveryRow(decoding: row.encode().span.bytes) == row) }
-        let origin = SecretReplication.Origin(region: "r", request: 5, promotion: 2, siblings: Self.request.places)
+        let origin = SecretReplication.Origin(region: "r", request: 5, promotion: 2, siblings: Self.request.targets)
         let statuses: [SecretReplication.Status] = [.inProgress, .inSync, .failed(.nameTaken)]
         let replicas = statuses.map { status in
             SecretReplication.Replica(region: "r", kmsKeyID: "k", claim: .replace, request: 6, valuesThrough: 7, status: status)
@@ -132,10 +132,10 @@ struct RegionFormatTests {
         }
         for row in rows { #expect(try ReplicationRow(decoding: row.encode().span.bytes) == row) }
         #expect(
-            Self.mark([record.encode()] + tokens.map { $0.encode() } + deliveries.map { $0.encode() } + rows.map { $0.encode() }) == "6660286c35a6")
+            Self.shortHash([record.encode()] + tokens.map { $0.encode() } + deliveries.map { $0.encode() } + rows.map { $0.encode() }) == "6660286c35a6")
     }
 
-    @Test("and so does the day on which a replica was read: on its way, while it waits, and at the primary")
+    @Test("a replica's last-read day has a stable encoding in commands, the queue and the primary's row")
     func reads() throws {
         let (day, dayBytes): (UTCDay, [UInt8]) = (UTCDay(daysSince1970: 0x5001), [0, 0, 0x50, 1])
         let mutation = Mutation.fixed(.region(.deliver(from: "r", session: 8, [Self.copy(.read(day))])))
@@ -155,17 +155,17 @@ struct RegionFormatTests {
         #expect(row.encode().suffix(37).elementsEqual(expected.joined()))
     }
 
-    @Test("what no record can have is refused when it arrives", arguments: 0..<3)
-    func twice(how: Int) {
+    @Test("a copy with invalid versions fails to decode", arguments: 0..<3)
+    func invalidVersions(variant: Int) {
         let (a, b) = (Self.versions[0], Self.versions[1])
-        let versions = [[a, a], [a, Self.version("v2", .string, [.current], nil)], [b, Self.version("v3", .string, [], nil)]][how]
+        let versions = [[a, a], [a, Self.version("v2", .string, [.current], nil)], [b, Self.version("v3", .string, [], nil)]][variant]
         let content = SecretCopy<ReplicaValue>.Content(
             request: 1, claim: .none, kmsKeyID: nil, description: nil, type: nil, tags: nil, policy: nil, versions: versions)
         let mutation = Mutation.fixed(.region(.deliver(from: "r", session: 1, [Self.copy(.stored(content))])))
         #expect(throws: DecodingFailure.self) { try Mutation(decoding: mutation.encode().span.bytes) }
     }
 
-    private static func mark(_ encodings: [[UInt8]]) -> String {
+    private static func shortHash(_ encodings: [[UInt8]]) -> String {
         var hasher = SHA256Hasher()
         for encoding in encodings { hasher.update(encoding.span.bytes) }
         return String(hasher.finalize().hex.prefix(12))

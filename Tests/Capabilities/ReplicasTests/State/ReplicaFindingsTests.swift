@@ -10,20 +10,20 @@ import Testing
 @testable import StateSupport
 
 struct ReplicaFindingsTests {
-    private let home: Place
-    private let away: Place
+    private let home: RegionFixture
+    private let away: RegionFixture
 
     init() throws {
-        (home, away) = (try Place("eu-north-1"), try Place("us-east-1"))
+        (home, away) = (try RegionFixture("eu-north-1"), try RegionFixture("us-east-1"))
         try home.pair(with: away)
     }
 
     private func replicate(_ name: String) throws {
-        try home.create(name, "one", replicas: ReplicaRequest([ReplicaRequest.Place(region: away.region)]))
+        try home.create(name, "one", replicas: ReplicaRequest([ReplicaRequest.Target(region: away.region)]))
     }
 
     private func poll(after seconds: Int64 = 0) throws -> [Finding] {
-        try ReplicaFindings(store: home.store, contacts: RegionContacts()).findings(at: home.fixture.now.adding(milliseconds: seconds * 1_000))
+        try ReplicaFindings(store: home.store, contacts: RegionContactTracker()).findings(at: home.fixture.now.adding(milliseconds: seconds * 1_000))
     }
 
     private func readCount() throws -> Int {
@@ -31,9 +31,9 @@ struct ReplicaFindingsTests {
             + home.store.withIndex(DeliveryGroup.self) { index, _ in index.readCount }
     }
 
-    @Test(arguments: [30, 300]) func `a poll reads no row of a replica that has not changed, also while all wait`(count: Int) throws {
+    @Test(arguments: [30, 300]) func `a poll reads no rows of unchanged replicas, even while all are pending`(count: Int) throws {
         for number in 0..<count { try replicate("s\(number)") }
-        // Each change has taken a second of the fixture's clock.
+        // Each change advanced the fixture's clock by one second.
         #expect(try poll(after: -Int64(count)).isEmpty)
         let first = try readCount()
         #expect(try poll(after: 21).map(\.code) == ["region-lagging"] && readCount() == first)

@@ -11,13 +11,13 @@ import Testing
 @testable import State
 @testable import StateSupport
 
-@Suite("What replicas overwrite, and what is kept of it")
+@Suite("Safeguards when replicas overwrite secrets")
 struct ReplicaGuardTests {
-    let home: Place
-    let away: Place
+    let home: RegionFixture
+    let away: RegionFixture
 
     init() throws {
-        (home, away) = (try Place("home"), try Place("away"))
+        (home, away) = (try RegionFixture("home"), try RegionFixture("away"))
         try home.pair(with: away)
     }
 
@@ -31,7 +31,7 @@ struct ReplicaGuardTests {
         try TestDelivery.all(from: home, to: away)
     }
 
-    @Test("a replaced secret is destroyed when its window has passed, and the replica of its name stays")
+    @Test("a replaced secret is purged after its recovery window, and the replica stays")
     func window() throws {
         try overwrite()
         let end = try #require(try away.store.replacedSecrets().first).deletionDate
@@ -48,7 +48,7 @@ struct ReplicaGuardTests {
         #expect(try away.content("s") == home.content("s"))
     }
 
-    @Test("below the level of release 0.9 nothing is kept, as the release before does it")
+    @Test("below level 0.9 replaced secrets are not kept, as in the previous release")
     func earlierLevel() throws {
         away.fixture.level = .v0_8
         try overwrite()
@@ -56,7 +56,7 @@ struct ReplicaGuardTests {
         #expect(try away.fixture.rowCount("values") == 1)
     }
 
-    @Test("a forced replica overwrites the secret that was decided about, as it was then", arguments: [false, true])
+    @Test("a forced replica overwrites a secret only if it is unchanged since authorization", arguments: [false, true])
     func decided(isChanged: Bool) throws {
         try away.create("s", "theirs", suffix: "TheiRs")
         var request = ReplicaRequest([.init(region: "away")], isForced: true)
@@ -66,9 +66,9 @@ struct ReplicaGuardTests {
         var pending = try #require(try delivery.next()?.pending.first)
         #expect(pending.requester == [7])
 
-        let question = Occupants.question([Self.key])
-        let answer = try away.store.occupants(question.bytes, for: "home")
-        let occupants = try Occupants.decode(answer.span.bytes, to: [Self.key], in: away.store.scope)
+        let query = OccupantsQuery.encodeRequest([Self.key])
+        let answer = try away.store.occupants(query.bytes, for: "home")
+        let occupants = try OccupantsQuery.decodeResponse(answer.span.bytes, to: [Self.key], in: away.store.scope)
         let occupant = try away.store.occupant(of: Self.key, for: "home")
         #expect(occupant != nil && occupants == [occupant])
         pending.allowOverwrite(of: occupants[0])
@@ -78,7 +78,7 @@ struct ReplicaGuardTests {
         #expect(try away.content("s")?.suffix == (isChanged ? "TheiRs" : "AbC123"))
     }
 
-    private func versions(in place: Place) throws -> Set<String> { Set(try place.fixture.record("s")?.versions.map(\.id.rawValue) ?? []) }
+    private func versions(in place: RegionFixture) throws -> Set<String> { Set(try place.fixture.record("s")?.versions.map(\.id.rawValue) ?? []) }
 
     private func takeOver() throws {
         try TestDelivery.all(from: home, to: away)
@@ -86,19 +86,19 @@ struct ReplicaGuardTests {
         try TestDelivery.all(from: away, to: home)
     }
 
-    @Test("a full history loses no version but those that the plan lists")
+    @Test("a full history loses only the versions that the plan lists")
     func fullHistory() throws {
         try home.create("s", "one", replicas: ReplicaRequest([.init(region: "away")]))
-        for number in 2...Limits.versionsPerSecretMax { _ = try home.fixture.put("s", "v\(number)") }
+        for number in 2...StateLimits.versionsPerSecretMax { _ = try home.fixture.put("s", "v\(number)") }
         try takeOver()
-        for number in 1...Limits.labelsPerSecretMax { _ = try away.fixture.put("s", "new\(number)", stages: ["L\(number)"]) }
+        for number in 1...StateLimits.labelsPerSecretMax { _ = try away.fixture.put("s", "new\(number)", stages: ["L\(number)"]) }
         let before = try versions(in: home)
         let plan = try home.store.rejoinPlan("away", keepingHistory: true)
         #expect(try home.apply(.rejoinAsPlanned(region: "away", plan: plan.digest, keepsHistory: true)) == .done)
         try TestDelivery.all(from: home, to: away)
         try TestDelivery.all(from: away, to: home)
         let after = try versions(in: home)
-        #expect(after.count == Limits.versionsPerSecretMax)
+        #expect(after.count == StateLimits.versionsPerSecretMax)
         let listed = Set(plan.secrets.flatMap(\.removed).map(\.rawValue))
         #expect(before.subtracting(after).isSubset(of: listed))
         #expect(try home.content("s") == away.content("s"))
@@ -126,27 +126,27 @@ struct ReplicaGuardTests {
         #expect(try versions(in: away) == ["v1", "v2"])
     }
 
-    @Test("an account waits until the region has confirmed its last change")
+    @Test("an account stays pending until the region confirms its last change")
     func waitingAccounts() throws {
         try home.apply(.accounts(.share(with: "away")))
-        let sent = try home.store.waitingAccounts(for: "away")
+        let sent = try home.store.pendingAccounts(for: "away")
         #expect(sent.map(\.account) == [StoreFixture.account])
         try home.fixture.apply(.putAccessKey(PutAccessKey(id: "A", wrappedSecret: [4], isActive: false)))
-        #expect(try home.store.waitingAccounts(for: "away").map(\.since) == sent.map(\.since))
+        #expect(try home.store.pendingAccounts(for: "away").map(\.since) == sent.map(\.since))
         try home.apply(.settleAccounts(region: "away", sent))
-        let later = try home.store.waitingAccounts(for: "away")
+        let later = try home.store.pendingAccounts(for: "away")
         #expect(later.map(\.since) == [home.fixture.now])
         try home.apply(.settleAccounts(region: "away", later))
-        #expect(try home.store.waitingAccounts(for: "away").isEmpty)
+        #expect(try home.store.pendingAccounts(for: "away").isEmpty)
     }
 }
 
-@Suite("Encodings of what guards replicas")
+@Suite("Encodings of replica safeguards")
 struct ReplicaGuardFormatTests {
     private static let time = Timestamp(millisecondsSince1970: 5)
-    private static let waiting = WaitingAccount(account: StoreFixture.account, position: 3, since: time)
+    private static let waiting = PendingAccount(account: StoreFixture.account, position: 3, since: time)
 
-    private static func long(_ number: UInt8) -> [UInt8] { [0, 0, 0, 0, 0, 0, 0, number] }
+    private static func uint64Bytes(_ number: UInt8) -> [UInt8] { [0, 0, 0, 0, 0, 0, 0, number] }
 
     private static func bytes(_ body: (inout [UInt8]) -> Void) -> [UInt8] {
         var bytes: [UInt8] = []
@@ -174,7 +174,7 @@ struct ReplicaGuardFormatTests {
         #expect(RegionLevel.key(of: "r").array == [18, 1, 114])
         let decoded = try RegionLevel(decoding: row.span.bytes)
         #expect(decoded.level == .v0_9)
-        try expect(.settleAccounts(region: "r", [Self.waiting]), endsWith: [[33, 1, 114, 1], account, Self.long(3), Self.long(5)])
+        try expect(.settleAccounts(region: "r", [Self.waiting]), endsWith: [[33, 1, 114, 1], account, Self.uint64Bytes(3), Self.uint64Bytes(5)])
 
         var request = ReplicaRequest([.init(region: "r")], isForced: true)
         request.requester = [7]
@@ -185,18 +185,18 @@ struct ReplicaGuardFormatTests {
         }
         try expect(deliver(.protection(CopiedProtection(type: "t", tags: [], policy: "p"))), endsWith: [[8, 1, 1, 116, 1, 0, 1, 1, 112]])
         let content = SecretCopy<ReplicaValue>.Content(request: 9, claim: .replace, versions: [], replaces: digest)
-        try expect(deliver(.stored(content)), endsWith: [[7], Self.long(9), [1], [UInt8](repeating: 0, count: 12), digestBytes])
+        try expect(deliver(.stored(content)), endsWith: [[7], Self.uint64Bytes(9), [1], [UInt8](repeating: 0, count: 12), digestBytes])
     }
 
     @Test("rows")
     func rows() throws {
         let secret = SecretReference.of("n")
         let key = SecretKey(account: StoreFixture.account, name: secret.name)
-        let replica = SecretReplication.Replica(region: "r", claim: .succeed, request: 6, status: .failed(.overwriteDenied), requester: [7])
+        let replica = SecretReplication.Replica(region: "r", claim: .takeOver, request: 6, status: .failed(.overwriteDenied), requester: [7])
         let origin = SecretReplication.Origin(region: "r", request: 6, historyThrough: 9)
         let cases: [(SecretReplication, [[UInt8]])] = [
-            (.primary([replica], former: nil), [[1, 1, 1, 114, 0, 0x82, 1, 7], Self.long(6), [0, 13, 0]]),
-            (.replica(origin), [[4, 1, 114], Self.long(6), [0, 0, 0, 0, 0], Self.long(9)]),
+            (.primary([replica], former: nil), [[1, 1, 1, 114, 0, 0x82, 1, 7], Self.uint64Bytes(6), [0, 13, 0]]),
+            (.replica(origin), [[4, 1, 114], Self.uint64Bytes(6), [0, 0, 0, 0, 0], Self.uint64Bytes(9)]),
         ]
         for (replication, parts) in cases {
             let (row, end) = (ReplicationRow(key: key, suffix: secret.suffix, replication: replication), Array(parts.joined()))
@@ -208,24 +208,24 @@ struct ReplicaGuardFormatTests {
             number: 2, account: key.account, name: key.name, suffix: secret.suffix, createdAt: Self.time, changedAt: Self.time, versions: [])
         let replaced = ReplacedSecret(record: record, policy: "p", region: "r", replacedAt: Self.time)
         let replacedBytes = Self.bytes { replaced.encode(to: &$0) }
-        let replacedParts: [[UInt8]] = [[1, 1, 114], Self.long(5), [1, 1, 112], Self.bytes { record.encode(to: &$0) }]
+        let replacedParts: [[UInt8]] = [[1, 1, 114], Self.uint64Bytes(5), [1, 1, 112], Self.bytes { record.encode(to: &$0) }]
         #expect(replacedBytes == Array(replacedParts.joined()))
         #expect(try ReplacedSecret(decoding: replacedBytes.span.bytes) == replaced)
-        let waitingParts: [[UInt8]] = [[1], Self.bytes { $0.write(key.account) }, Self.long(3), Self.long(5)]
+        let waitingParts: [[UInt8]] = [[1], Self.bytes { $0.write(key.account) }, Self.uint64Bytes(3), Self.uint64Bytes(5)]
         let waitingBytes = Self.bytes { Self.waiting.encode(to: &$0) }
         #expect(waitingBytes == Array(waitingParts.joined()))
     }
 
-    @Test("the answer about occupants")
+    @Test("the response to an occupants query")
     func occupants() throws {
-        let place = try Place("r")
+        let place = try RegionFixture("r")
         try place.create("s", "one")
         let keys = ["free", "s"].map { SecretKey(account: StoreFixture.account, name: SecretReference.of($0).name) }
         let parts: [[UInt8]] = [[2, 0, 1, 6], Array("AbC123".utf8), [1, 114, 0, 1, 0, 0, 0]]
-        let question = Occupants.question(keys)
-        let answer = try place.store.occupants(question.bytes, for: "other")
+        let query = OccupantsQuery.encodeRequest(keys)
+        let answer = try place.store.occupants(query.bytes, for: "other")
         #expect(answer == Array(parts.joined()))
         let none: [UInt8] = [0]
-        #expect(throws: DecodingFailure.self) { try Occupants.decode(none.span.bytes, to: keys, in: place.store.scope) }
+        #expect(throws: DecodingFailure.self) { try OccupantsQuery.decodeResponse(none.span.bytes, to: keys, in: place.store.scope) }
     }
 }

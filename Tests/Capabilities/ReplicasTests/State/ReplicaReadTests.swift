@@ -10,26 +10,26 @@ import Testing
 
 @Suite("A primary knows when its replicas were last read")
 struct ReplicaReadTests {
-    let home: Place
-    let away: Place
+    let home: RegionFixture
+    let away: RegionFixture
     let today = StoreFixture.start.day
     let tomorrow = StoreFixture.start.adding(days: 1).day
 
     init() throws {
-        (home, away) = (try Place("eu-north-1"), try Place("us-east-1"))
+        (home, away) = (try RegionFixture("eu-north-1"), try RegionFixture("us-east-1"))
         try home.pair(with: away)
         try home.create("s", "one", replicas: ReplicaRequest([.init(region: away.region)]))
         try TestDelivery.all(from: home, to: away)
     }
 
-    private func read(in place: Place, on day: UTCDay, version: String = "v1") throws {
+    private func read(in place: RegionFixture, on day: UTCDay, version: String = "v1") throws {
         try place.fixture.apply(.recordAccess([AccessMark(secret: .of("s"), version: VersionID(version))], day: day))
     }
 
     private var days: [UTCDay?] { get throws { try home.replication("s")?.replicas.map(\.lastAccessedDay) ?? [] } }
 
-    @Test("the day comes once, stays over changes, and is neither a read of the primary nor a change of it")
-    func told() throws {
+    @Test("a read day is sent once, survives changes, and neither reads nor changes the primary")
+    func reported() throws {
         let before = try #require(try home.fixture.record("s"))
         try read(in: away, on: today)
         #expect(try days == [nil])
@@ -47,23 +47,23 @@ struct ReplicaReadTests {
         #expect(try TestDelivery.all(from: away, to: home) == 1 && days == [tomorrow])
     }
 
-    @Test("the day does not go back, and is tomorrow at the latest")
+    @Test("the day never moves back, or past tomorrow")
     func bounds() throws {
         let session = try TestDelivery(from: away, to: home).session
         for day in [tomorrow, today, StoreFixture.start.adding(days: 2).day, UTCDay(daysSince1970: .max)] {
-            let news = SecretCopy<ReplicaValue>(account: StoreFixture.account, secret: .of("s"), change: .read(day))
-            try home.apply(.deliver(from: away.region, session: session, [news]))
+            let readReport = SecretCopy<ReplicaValue>(account: StoreFixture.account, secret: .of("s"), change: .read(day))
+            try home.apply(.deliver(from: away.region, session: session, [readReport]))
             #expect(try days == [tomorrow])
         }
     }
 
-    @Test("a read of the primary is told to nobody")
+    @Test("a read of the primary is not reported")
     func primary() throws {
         try read(in: home, on: today)
         #expect(try TestDelivery.all(from: home, to: away) == 0 && days == [nil])
     }
 
-    @Test("it is no lag, also not of a promotion that comes later")
+    @Test("a pending read report does not count as lag, even for a later promotion")
     func noLag() throws {
         try read(in: away, on: today)
         #expect(try away.store.backlog(of: home.region) == (0, nil))
@@ -72,8 +72,8 @@ struct ReplicaReadTests {
         #expect(try away.store.backlog(of: home.region) == (1, later))
     }
 
-    @Test("it does not take the place of a question that waits")
-    func question() throws {
+    @Test("a read report does not replace a pending request for the secret")
+    func pendingRequest() throws {
         try away.apply(.takeOver(.of("s")))
         try TestDelivery.all(from: away, to: home)
         try home.apply(.rejoin(region: away.region))
@@ -81,13 +81,13 @@ struct ReplicaReadTests {
         #expect(try home.store.pendingDeliveries(to: away.region, after: 0).map(\.copy.change) == [.wanted])
     }
 
-    @Test("it is no act on record in either region, and changes nobody's rights")
-    func noAct() throws {
-        func leavesRecord(_ command: RegionCommand, in place: Place) throws -> Bool {
+    @Test("a read report is not audited and changes no permissions")
+    func notAudited() throws {
+        func leavesRecord(_ command: RegionCommand, in place: RegionFixture) throws -> Bool {
             var mutation = Mutation(account: .nobody, at: StoreFixture.start, keyTerm: 1, command: .region(command))
             mutation.origin = Origin(node: NodeID(1), recordCount: 0, call: nil)
             _ = try place.fixture.apply(mutation)
-            return try !place.store.auditDebts(of: NodeID(1), limit: 1).isEmpty
+            return try !place.store.pendingAuditRecords(of: NodeID(1), limit: 1).isEmpty
         }
         try read(in: away, on: today)
         var delivery = try TestDelivery(from: away, to: home)
@@ -98,24 +98,24 @@ struct ReplicaReadTests {
         #expect(batch.command.effects(in: .shipped).rights == .unchanged)
     }
 
-    @Test("a region speaks only for its own replica, and of that very secret")
-    func strangers() throws {
-        let third = try Place("ap-south-1")
+    @Test("a region can report reads only of its own replica of the same secret")
+    func otherSenders() throws {
+        let third = try RegionFixture("ap-south-1")
         try home.pair(with: third)
         for (sender, suffix) in [(third, "AbC123"), (away, "XyZ789")] {
-            let news = SecretCopy<ReplicaValue>(account: StoreFixture.account, secret: .of("s", suffix: suffix), change: .read(today))
+            let readReport = SecretCopy<ReplicaValue>(account: StoreFixture.account, secret: .of("s", suffix: suffix), change: .read(today))
             let session = try TestDelivery(from: sender, to: home).session
-            #expect(try home.apply(.deliver(from: sender.region, session: session, [news])) == .deliveries([.done]))
+            #expect(try home.apply(.deliver(from: sender.region, session: session, [readReport])) == .deliveries([.done]))
         }
         #expect(try days == [nil])
     }
 
-    @Test("nothing of it is written or proposed while a node of the release before may meet it")
+    @Test("read reports are neither stored nor proposed below level 0.7")
     func level() throws {
         away.fixture.level = .v0_6
         try read(in: away, on: today)
         #expect(try away.fixture.rowCount("deliveries") == 0)
-        let news = SecretCopy<ReplicaValue>(account: StoreFixture.account, secret: .of("s"), change: .read(today))
-        #expect(Command.region(.deliver(from: away.region, session: 1, [news])).level == .v0_7)
+        let readReport = SecretCopy<ReplicaValue>(account: StoreFixture.account, secret: .of("s"), change: .read(today))
+        #expect(Command.region(.deliver(from: away.region, session: 1, [readReport])).level == .v0_7)
     }
 }

@@ -9,17 +9,17 @@ import Testing
 
 @Suite("Secrets have replicas in other regions")
 struct ReplicaTests {
-    let home: Place
-    let away: Place
+    let home: RegionFixture
+    let away: RegionFixture
 
     init() throws {
-        (home, away) = (try Place("eu-north-1"), try Place("us-east-1"))
+        (home, away) = (try RegionFixture("eu-north-1"), try RegionFixture("us-east-1"))
         try home.pair(with: away)
     }
 
-    private var toAway: ReplicaRequest { ReplicaRequest([ReplicaRequest.Place(region: away.region)]) }
+    private var toAway: ReplicaRequest { ReplicaRequest([ReplicaRequest.Target(region: away.region)]) }
 
-    @Test("a replica is what its primary is, and follows it")
+    @Test("a replica matches its primary and follows its changes")
     func following() throws {
         try home.create("s", "one", replicas: toAway)
         #expect(try home.status("s", in: away.region) == .inProgress && away.fixture.record("s") == nil)
@@ -46,9 +46,9 @@ struct ReplicaTests {
         #expect(try TestDelivery.all(from: home, to: away) == 0)
     }
 
-    @Test("each of several regions is told by itself")
+    @Test("each region is updated independently")
     func severalRegions() throws {
-        let third = try Place("ap-south-1")
+        let third = try RegionFixture("ap-south-1")
         try home.pair(with: third)
         try home.create("s", "one", replicas: ReplicaRequest([.init(region: third.region), .init(region: away.region)]))
         #expect(try home.replication("s")?.replicas.map(\.region) == [third.region, away.region], "in the order in which they were asked for")
@@ -62,7 +62,7 @@ struct ReplicaTests {
         #expect(try third.fixture.record("s") == nil && away.content("s") == home.content("s"))
     }
 
-    @Test("what was delivered is not sent again")
+    @Test("delivered values are not sent again")
     func nothingTwice() throws {
         try home.create("s", "one", replicas: toAway)
         try TestDelivery.all(from: home, to: away)
@@ -76,7 +76,7 @@ struct ReplicaTests {
         #expect(content.versions.map { $0.value != nil } == [false, true])
     }
 
-    @Test("a replica refuses every change but its promotion")
+    @Test("a replica refuses every change except promotion")
     func readOnly() throws {
         try home.create("s", "one", replicas: toAway)
         try TestDelivery.all(from: home, to: away)
@@ -91,13 +91,13 @@ struct ReplicaTests {
         ]
         for command in refused { #expect(try away.fixture.apply(command) == .failed(.region(.isReplica)), "\(command)") }
         #expect(try away.content("s") == content)
-        // Reads leave their day.
+        // Reads still record their access day.
         let day = StoreFixture.start.day
         try away.fixture.apply(.recordAccess([AccessMark(secret: .of("s"), version: VersionID("v1"))], day: day))
         #expect(try away.fixture.record("s")?.lastAccessedDay == day)
     }
 
-    @Test("a promoted replica is a secret of its own, and its former primary forgets it")
+    @Test("a promoted replica becomes standalone, and its former primary drops it")
     func promotion() throws {
         try home.create("s", "one", replicas: toAway)
         #expect(try home.apply(.promote(.of("s"))) == .failed(.region(.isPrimary)))
@@ -109,7 +109,7 @@ struct ReplicaTests {
         #expect(try away.apply(.promote(.of("s"))) == .failed(.region(.notReplica)))
         _ = try away.fixture.put("s", "v2", value: "away")
         _ = try home.fixture.put("s", "v3", value: "home")
-        // The former primary sends its change before it hears of the promotion.
+        // The former primary sends its change before it learns of the promotion.
         try TestDelivery.all(from: home, to: away)
         try TestDelivery.all(from: away, to: home)
         #expect(try home.replication("s") == .primary([], former: nil) && away.replication("s")?.primaryRegion == nil)
@@ -123,7 +123,7 @@ struct ReplicaTests {
         }
     }
 
-    @Test("a promoted replica is not replaced by what was asked before its primary knew", arguments: [false, true])
+    @Test("a promoted replica ignores a forced request made before the primary knew", arguments: [false, true])
     func promotionBeforeForce(isSettled: Bool) throws {
         try home.create("s", "one", replicas: toAway)
         var delivery = try TestDelivery(from: home, to: away)
@@ -132,18 +132,18 @@ struct ReplicaTests {
         if isSettled { try delivery.settle(batch, outcome) }
         _ = try away.apply(.promote(.of("s")))
         _ = try away.fixture.put("s", "v2", value: "away")
-        try home.apply(.addReplicas(.of("s"), ReplicaRequest(toAway.places, isForced: true)))
+        try home.apply(.addReplicas(.of("s"), ReplicaRequest(toAway.targets, isForced: true)))
         try TestDelivery.all(from: home, to: away)
         #expect(try away.content("s")?.versions["v2"]?.value == "away" && home.replication("s")?.replicas.isEmpty == true)
     }
 
-    @Test("a promoted replica that was deleted does not come back without its primary")
+    @Test("a promoted and deleted replica does not reappear as an orphan")
     func promotionAndDeletion() throws {
         try home.create("s", "one", replicas: toAway)
         try TestDelivery.all(from: home, to: away)
         #expect(try away.apply(.promote(.of("s"))).failure == nil && away.fixture.apply(.deleteSecret(.of("s"), .immediately)).failure == nil)
         _ = try home.fixture.put("s", "v2")
-        // The former primary's change makes the replica again before the promotion is known.
+        // The former primary's change recreates the replica before it learns of the promotion.
         try TestDelivery.all(from: home, to: away)
         #expect(try away.replication("s")?.primaryRegion == home.region)
         try TestDelivery.all(from: away, to: home)
@@ -151,7 +151,7 @@ struct ReplicaTests {
         #expect(try home.replication("s")?.replicas.isEmpty == true && away.fixture.record("s") == nil)
     }
 
-    @Test("a change after the promotion, on its way when the answer comes, leaves nothing behind")
+    @Test("a change made during a delivery to a promoted replica leaves no backlog")
     func promotionDuringDelivery() throws {
         try home.create("s", "one", replicas: toAway)
         try TestDelivery.all(from: home, to: away)
@@ -167,7 +167,7 @@ struct ReplicaTests {
         #expect(try home.replication("s")?.replicas.isEmpty == true)
     }
 
-    @Test("replicas go before their primary, and can come again")
+    @Test("replicas must be removed before their primary, and can be recreated")
     func deletion() throws {
         try home.create("s", "one", replicas: toAway)
         try TestDelivery.all(from: home, to: away)
@@ -189,7 +189,7 @@ struct ReplicaTests {
         for table in ["values", "listing", "replication", "policies"] { #expect(try away.fixture.rowCount(table) == 0) }
     }
 
-    @Test("a secret of the region's own keeps its name, unless it is to be replaced")
+    @Test("a local secret keeps its name unless the overwrite is forced")
     func nameTaken() throws {
         try away.create("s", "theirs", suffix: "TheiRs")
         try home.create("s", "ours", replicas: toAway)
@@ -203,7 +203,7 @@ struct ReplicaTests {
         #expect(try home.status("s", in: away.region) == .inSync && away.content("s") == home.content("s"))
     }
 
-    @Test("a secret that is too much for one batch is refused once, too")
+    @Test("a secret larger than one batch is also refused only once")
     func nameTakenByParts() throws {
         try away.create("s", "theirs", suffix: "TheiRs")
         try home.create("s", "ours")
@@ -213,7 +213,7 @@ struct ReplicaTests {
         #expect(try home.status("s", in: away.region) == .failed(.nameTaken) && away.content("s")?.suffix == "TheiRs")
     }
 
-    @Test("a key or an account that the region does not have fails the replica, not the call")
+    @Test("a key or account missing in the region fails the replica, not the call")
     func refusedThere() throws {
         try home.create("s", "one", replicas: ReplicaRequest([.init(region: away.region, kmsKeyID: "alias/own")]))
         try TestDelivery.all(from: home, to: away)
@@ -231,7 +231,7 @@ struct ReplicaTests {
         #expect(try home.fixture.record("u") == nil)
     }
 
-    @Test("a secret that is too much for one batch comes in parts, and its labels move at the end")
+    @Test("a secret larger than one batch arrives in parts, and its labels move last")
     func parts() throws {
         let long = String(repeating: "x", count: 60_000)
         try home.create("s", "one", replicas: toAway)
@@ -249,7 +249,7 @@ struct ReplicaTests {
         #expect((3...5).contains(count))
         #expect(try away.content("s") == home.content("s") && home.status("s", in: away.region) == .inSync)
 
-        // One that is new there has what has come.
+        // A new replica exposes the parts that have arrived so far.
         try home.apply(.removeReplicas(.of("s"), regions: [away.region]))
         try home.apply(.addReplicas(.of("s"), toAway))
         try home.apply(.removeReplicas(.of("s"), regions: [away.region]))
@@ -263,13 +263,13 @@ struct ReplicaTests {
         #expect(try away.content("s") == home.content("s") && home.status("s", in: away.region) == .inSync)
     }
 
-    @Test("a cluster that has forgotten gets everything again", arguments: [false, true])
+    @Test("everything is resent after either cluster loses its state", arguments: [false, true])
     func forgotten(isSender: Bool) throws {
         try home.create("s", "one", replicas: toAway)
         try home.create("t", "one", replicas: toAway)
         try TestDelivery.all(from: home, to: away)
         if isSender {
-            // As a restored cluster begins: it cannot know what it sent after the backup.
+            // A restored cluster cannot know what it sent after the backup.
             _ = try home.fixture.createCluster()
             #expect(try home.fixture.cluster(.refound(by: .newcomer(.of("new")))).failure == nil)
             #expect(try home.store.region(away.region)?.isPaused == true, "its secrets may be older than their replicas")
@@ -278,13 +278,13 @@ struct ReplicaTests {
             #expect(try TestDelivery.all(from: home, to: away) == 1)
             return
         }
-        let new = try Place(away.region)
-        _ = try new.apply(.pair(home.card, token: nil))
+        let new = try RegionFixture(away.region)
+        _ = try new.apply(.pair(home.regionInfo, token: nil))
         #expect(try TestDelivery.all(from: home, to: new) ?? 0 > 0)
         for name in ["s", "t"] { #expect(try new.content(name) == home.content(name) && home.status(name, in: away.region) == .inSync) }
     }
 
-    @Test("what was sent in an earlier session counts no more")
+    @Test("deliveries from an earlier session are refused")
     func fence() throws {
         try home.create("s", "one", replicas: toAway)
         var old = try TestDelivery(from: home, to: away)
@@ -295,7 +295,7 @@ struct ReplicaTests {
         #expect(try away.content("s") == home.content("s"))
     }
 
-    @Test("a region that is removed keeps its replicas read-only, until they are promoted")
+    @Test("a removed region's replicas stay read-only until they are promoted")
     func removedRegion() throws {
         try home.create("s", "one", replicas: toAway)
         try TestDelivery.all(from: home, to: away)
@@ -307,8 +307,8 @@ struct ReplicaTests {
         #expect(try away.fixture.put("s", "v3").failure == nil && away.fixture.rowCount("deliveries") == 0)
     }
 
-    @Test("a region that was lost is read-only when it is back, and follows when its operator says so", arguments: [false, true])
-    func takeover(formerSpeaksFirst: Bool) throws {
+    @Test("a lost region is read-only when it returns, and follows once its operator rejoins it", arguments: [false, true])
+    func takeover(formerSendsFirst: Bool) throws {
         try home.create("s", "one", replicas: toAway)
         try TestDelivery.all(from: home, to: away)
         _ = try home.fixture.put("s", "v2", value: "never arrived")
@@ -316,14 +316,14 @@ struct ReplicaTests {
         #expect(try away.apply(.takeOver(.of("s"))).failure == nil)
         _ = try away.fixture.put("s", "v3", value: "three")
 
-        if formerSpeaksFirst { try TestDelivery.all(from: home, to: away) }
+        if formerSendsFirst { try TestDelivery.all(from: home, to: away) }
         try TestDelivery.all(from: away, to: home)
         #expect(try home.replication("s")?.primaryRegion == away.region && away.status("s", in: home.region) == .failed(.superseded))
         #expect(try home.fixture.put("s", "v4") == .failed(.region(.isReplica)))
         #expect(try home.content("s")?.versions["v2"]?.value == "never arrived")
         let lost = try home.store.rejoinPlan(away.region, keepingHistory: true).secrets
-        #expect(lost.map(\.neverArrived) == [[VersionID("v2")]] && lost.map(\.secret) == [.of("s")])
-        // A later change does not overwrite it either.
+        #expect(lost.map(\.undelivered) == [[VersionID("v2")]] && lost.map(\.secret) == [.of("s")])
+        // A later change does not overwrite the former primary either.
         _ = try away.fixture.put("s", "v5", value: "five")
         try TestDelivery.all(from: away, to: home)
         #expect(try home.fixture.labels("s")["v2"] == ["AWSCURRENT"])
@@ -334,13 +334,13 @@ struct ReplicaTests {
         #expect(try home.content("s") == away.content("s") && away.status("s", in: home.region) == .inSync)
         #expect(try home.store.rejoinPlan(away.region, keepingHistory: true).secrets.isEmpty)
         #expect(try home.fixture.record("s")?.kmsKeyID == "alias/own", "keys are each region's own")
-        // And back again.
+        // Fails back to the original region.
         #expect(try home.apply(.takeOver(.of("s"))).failure == nil)
         try TestDelivery.all(from: home, to: away)
         #expect(try away.replication("s")?.primaryRegion == home.region && away.fixture.put("s", "v6") == .failed(.region(.isReplica)))
     }
 
-    @Test("a former primary can be kept as a secret of its own")
+    @Test("a former primary can be kept as a standalone secret")
     func kept() throws {
         try home.create("s", "one", replicas: toAway)
         try TestDelivery.all(from: home, to: away)
@@ -351,15 +351,16 @@ struct ReplicaTests {
         try TestDelivery.all(from: away, to: home)
         #expect(try home.fixture.labels("s")["v2"] == ["AWSCURRENT"] && away.status("s", in: home.region) == .failed(.nameTaken))
 
-        // The region that took over hears of it, and does not claim the secret again when it is replicated there.
+        // The region that took over learns of the promotion, and does not reclaim the secret when it is replicated
+        // there.
         try TestDelivery.all(from: home, to: away)
         #expect(try away.replication("s")?.replicas.isEmpty == true)
-        try home.apply(.addReplicas(.of("s"), ReplicaRequest(toAway.places, isForced: true)))
+        try home.apply(.addReplicas(.of("s"), ReplicaRequest(toAway.targets, isForced: true)))
         try TestDelivery.all(from: home, to: away)
         #expect(try away.content("s") == home.content("s") && home.fixture.put("s", "v4").failure == nil)
     }
 
-    @Test("a former primary that its successor lets go is a secret of its own, and what was remembered of it counts no more")
+    @Test("a former primary dropped by its successor becomes standalone, with a new change time")
     func released() throws {
         try home.create("s", "one", replicas: toAway)
         try TestDelivery.all(from: home, to: away)

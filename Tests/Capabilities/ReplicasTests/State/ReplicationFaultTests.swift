@@ -8,30 +8,32 @@ import Testing
 @testable import State
 @testable import StateSupport
 
-/// Two clusters, each with secrets of its own and replicas of the other's, whose deliveries are lost, repeated and late.
-private struct Story {
+/// Simulates two clusters, each with its own secrets and replicas of the other's, whose deliveries are lost, repeated
+/// and delayed.
+private struct FaultSimulation {
     private static let names = ["a", "b", "c", "d"]
 
-    let places: [Place]
+    let clusters: [RegionFixture]
     private var generator: SplitMix
     private var deliveries: [TestDelivery?] = [nil, nil]
-    /// Batches that a broken link still holds.
+    /// Batches delayed on a broken link.
     private var late: [(receiver: Int, command: RegionCommand)] = []
     private var count = 0
-    /// What each secret has been like in the region of its primary, by that region and suffix, and how far its replica has come.
-    private var history: [String: [Place.Content]] = [:]
-    private var shown: [String: Int] = [:]
+    /// Every state that each secret has had at its primary, keyed by region and ARN suffix.
+    private var history: [String: [RegionFixture.Content]] = [:]
+    /// The index in `history` that each replica has reached.
+    private var replicaPositions: [String: Int] = [:]
 
     init(seed: UInt64) throws {
         generator = SplitMix(seed: seed)
-        places = [try Place("eu-north-1"), try Place("us-east-1")]
-        try places[0].pair(with: places[1])
+        clusters = [try RegionFixture("eu-north-1"), try RegionFixture("us-east-1")]
+        try clusters[0].pair(with: clusters[1])
     }
 
     mutating func step() throws {
         if generator.chance(50) {
-            try change(places[Int.random(in: 0...1, using: &generator)])
-            for place in places { try note(place) }
+            try change(clusters[Int.random(in: 0...1, using: &generator)])
+            for place in clusters { try recordHistory(place) }
         } else {
             try deliver(from: Int.random(in: 0...1, using: &generator))
         }
@@ -39,10 +41,10 @@ private struct Story {
 
     // MARK: Changes
 
-    /// Whether it is refused is for the rules to say.
-    private mutating func change(_ place: Place) throws {
+    /// Applies a random command, which the state may refuse.
+    private mutating func change(_ place: RegionFixture) throws {
         let name = Self.names[Int.random(in: 0..<4, using: &generator)]
-        let other = places.first { $0.region != place.region }?.region ?? ""
+        let other = clusters.first { $0.region != place.region }?.region ?? ""
         let request = ReplicaRequest([.init(region: other)], isForced: generator.chance(30))
         count += 1
         guard let secret = try place.fixture.record(name)?.reference else {
@@ -69,7 +71,7 @@ private struct Story {
         try place.fixture.apply(command)
     }
 
-    private mutating func note(_ place: Place) throws {
+    private mutating func recordHistory(_ place: RegionFixture) throws {
         for name in Self.names {
             guard let content = try place.content(name), try place.replication(name)?.primaryRegion == nil else { continue }
             let key = place.region + content.suffix
@@ -80,12 +82,12 @@ private struct Story {
     // MARK: Deliveries
 
     private mutating func deliver(from sender: Int) throws {
-        let (home, away) = (places[sender], places[1 - sender])
+        let (home, away) = (clusters[sender], clusters[1 - sender])
         if !late.isEmpty, generator.chance(20) {
             let (receiver, command) = late.removeFirst()
-            #expect(try places[receiver].apply(command) == .failed(.region(.sessionEnded)))
+            #expect(try clusters[receiver].apply(command) == .failed(.region(.sessionEnded)))
         }
-        // A link breaks now and then, or another node becomes the leader.
+        // Simulates an occasional broken link or leader change.
         if deliveries[sender] == nil || generator.chance(10) { deliveries[sender] = try TestDelivery(from: home, to: away) }
         guard let batch = try deliveries[sender]?.next() else { return }
         switch Int.random(in: 0..<10, using: &generator) {
@@ -99,36 +101,37 @@ private struct Story {
             deliveries[sender] = nil
         default:
             let outcome = try away.apply(batch.command)
-            // Its secrets change while the answer is on its way.
+            // The sender's secrets change while the response is in flight.
             if generator.chance(30) { try change(home) }
-            try note(home)
+            try recordHistory(home)
             try deliveries[sender]?.settle(batch, outcome)
         }
-        try look(at: away, from: home)
+        try checkReplicas(at: away, from: home)
     }
 
-    /// A replica is as its primary once was, and never goes back.
-    private mutating func look(at away: Place, from home: Place) throws {
+    /// Checks that each replica matches a past state of its primary, and never moves back.
+    private mutating func checkReplicas(at away: RegionFixture, from home: RegionFixture) throws {
         for name in Self.names {
-            // A former primary shows its own until it is sent the other's.
+            // A former primary keeps its own content until it receives its successor's.
             guard case .replica(let origin)? = try away.replication(name), origin.region == home.region, origin.request != 0,
                 let content = try away.content(name)
             else { continue }
             let key = home.region + content.suffix
-            let place = history[key]?[(shown[key] ?? 0)...].firstIndex(of: content)
-            #expect(place != nil, "\(name) of \(home.region)")
-            shown[key] = place ?? shown[key]
+            let position = history[key]?[(replicaPositions[key] ?? 0)...].firstIndex(of: content)
+            #expect(position != nil, "\(name) of \(home.region)")
+            replicaPositions[key] = position ?? replicaPositions[key]
         }
     }
 
-    // MARK: The end
+    // MARK: Final checks
 
-    /// Once everything is delivered, each replica is as its primary, and each primary knows how it stands.
-    mutating func end() throws {
-        #expect(!shown.isEmpty, "replicas were there to be looked at")
-        for _ in 0..<3 { for place in 0...1 { #expect(try TestDelivery.all(from: places[place], to: places[1 - place]) != nil) } }
-        for place in places {
-            guard let other = places.first(where: { $0.region != place.region }) else { continue }
+    /// Delivers everything, then checks that each replica matches its primary and that each primary knows its replica's
+    /// status.
+    mutating func checkConvergence() throws {
+        #expect(!replicaPositions.isEmpty, "replicas were there to be looked at")
+        for _ in 0..<3 { for place in 0...1 { #expect(try TestDelivery.all(from: clusters[place], to: clusters[1 - place]) != nil) } }
+        for place in clusters {
+            guard let other = clusters.first(where: { $0.region != place.region }) else { continue }
             #expect(try place.fixture.rowCount("deliveries") == 0)
             let node = try StoreFixture(keyring: place.store.keyring, scope: place.store.scope)
             for mutation in place.fixture.log { try node.apply(mutation) }
@@ -155,10 +158,10 @@ private struct Story {
 
 @Suite("Replicas under faults")
 struct ReplicationFaultTests {
-    @Test("end as their primaries, and show nothing that these never were", arguments: sampled(1...8))
-    func story(seed: UInt64) throws {
-        var story = try Story(seed: seed)
-        for _ in 0..<300 { try story.step() }
-        try story.end()
+    @Test("replicas converge, and show only states that their primaries had", arguments: sampled(1...8))
+    func convergence(seed: UInt64) throws {
+        var simulation = try FaultSimulation(seed: seed)
+        for _ in 0..<300 { try simulation.step() }
+        try simulation.checkConvergence()
     }
 }

@@ -9,13 +9,13 @@ import Testing
 @testable import State
 @testable import StateSupport
 
-@Suite("Regions find what differs")
+@Suite("Comparing regions after a restore")
 struct RegionRestoreTests {
-    let home: Place
-    let away: Place
+    let home: RegionFixture
+    let away: RegionFixture
 
     init() throws {
-        (home, away) = (try Place("home"), try Place("away"))
+        (home, away) = (try RegionFixture("home"), try RegionFixture("away"))
         try home.pair(with: away)
         for name in ["s", "t"] { try home.create(name, "one", replicas: ReplicaRequest([.init(region: "away")])) }
         try TestDelivery.all(from: home, to: away)
@@ -25,7 +25,7 @@ struct RegionRestoreTests {
         try home.store.pendingDeliveries(to: "away", after: 0).compactMap { CopyDigest($0) }.map { try away.store.compare($0, from: "home") }
     }
 
-    @Test("a digest tells a replica that is as its primary from one that is not")
+    @Test("a digest shows whether a replica matches its primary")
     func digests() throws {
         try home.apply(.changeHistory(of: "away", to: 1))
         _ = try home.fixture.put("t", "v2", value: "two")
@@ -36,10 +36,10 @@ struct RegionRestoreTests {
         #expect(try comparisons() == [.done, .done], "only the answer was lost")
     }
 
-    @Test("a replica that a snapshot brings back stays, though its primary has let it go")
+    @Test("a replica restored from a snapshot stays, although its primary removed it")
     func orphan() throws {
         try home.apply(.removeReplicas(.of("s"), regions: ["away"]))
-        // The region has taken that, and forgotten it.
+        // The other region acknowledges the removal, then loses it in a restore.
         var delivery = try TestDelivery(from: home, to: away)
         let batch = try #require(try delivery.next())
         try delivery.settle(batch, .deliveries([.done]))
@@ -52,7 +52,7 @@ struct RegionRestoreTests {
         #expect(try away.content("s") != nil && away.content("t") == home.content("t"))
     }
 
-    @Test("the bytes of a digest, and of the row of a replica that is behind, never change")
+    @Test("digests and the rows of lagging replicas have a stable encoding")
     func bytes() throws {
         let (secret, account) = (SecretReference.of("n"), try #require(AccountID(rawValue: 1)))
         let name: [UInt8] = [0, 0, 0, 0, 0, 0, 0, 1, 1, 110, 6] + Array("AbC123".utf8)

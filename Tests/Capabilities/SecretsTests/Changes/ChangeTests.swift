@@ -6,7 +6,7 @@ import Testing
 @testable import State
 @testable import StateSupport
 
-@Suite("What watchers find in the state")
+@Suite("Change queries for watchers")
 struct ChangeTests {
     let fixture: StoreFixture
 
@@ -16,7 +16,7 @@ struct ChangeTests {
         WatchedSecrets(addresses, prefixes: prefixes, in: StoreFixture.account)
     }
 
-    /// A deleted secret has a minus before its name.
+    /// Returns the names of changed secrets. Deleted secrets are prefixed with a minus sign.
     private func names(_ watched: WatchedSecrets, after position: UInt64, limit: Int = 100) throws -> (names: [String], through: UInt64)? {
         guard case .found(let found, let through) = try fixture.store.changes(of: watched, after: position, through: fixture.index, limit: limit)
         else { return nil }
@@ -25,7 +25,7 @@ struct ChangeTests {
 
     private func remove(_ name: String) throws { try fixture.apply(.deleteSecret(.of(name), .immediately)) }
 
-    @Test("each secret comes once, in the order of its last change, with and without the feed", arguments: [false, true])
+    @Test("each secret appears once, in order of last change, with and without the feed", arguments: [false, true])
     func order(hasFeed: Bool) throws {
         if hasFeed { _ = fixture.store.changeFeed.subscribe(to: watched().filter, appliedIndex: 0) }
         for name in ["a/1", "a/2", "a/3", "a/4", "b"] { _ = try fixture.create(name, token: "v1") }
@@ -43,26 +43,26 @@ struct ChangeTests {
         #expect(try page.names == ["a/1", "-a/2"] && names(folder, after: page.through)?.names == ["a/2", "a/3"])
         let whole = SecretAddress(key: SecretAddress.of("a/2").key, suffix: SecretReference.of("a/2").suffix)
         #expect(try names(watched([whole], prefixes: []), after: start)?.names == ["-a/2"])
-        #expect(try fixture.store.changes(of: folder, after: start, through: fixture.index, limit: 100, effortMax: 10) == .tooCostly)
+        #expect(try fixture.store.changes(of: folder, after: start, through: fixture.index, limit: 100, costMax: 10) == .tooCostly)
     }
 
-    @Test("later pages of a catch-up walk over no rows, and still give each secret once, at its last change")
+    @Test("later catch-up pages need no scan, and return each secret once at its last change")
     func catchUp() throws {
         for number in 0..<200 { _ = try fixture.create("s\(number)", token: "v1") }
-        var (heard, position) = try #require(try names(watched(), after: 0, limit: 2))
+        var (seen, position) = try #require(try names(watched(), after: 0, limit: 2))
         _ = try fixture.put("s2", "v2")
         try remove("s3")
-        // Enough for two changes, and too little for a walk.
-        let page = try fixture.store.changes(of: watched(), after: position, through: fixture.index, limit: 2, effortMax: 150)
+        // This budget covers two changes, but not a scan.
+        let page = try fixture.store.changes(of: watched(), after: position, through: fixture.index, limit: 2, costMax: 150)
         #expect(page != .tooCostly)
         while position < fixture.index {
             let page = try #require(try names(watched(), after: position, limit: 2))
-            (heard, position) = (heard + page.names, page.through)
+            (seen, position) = (seen + page.names, page.through)
         }
-        #expect(heard == ["s0", "s1"] + (4..<200).map { "s\($0)" } + ["s2", "-s3"])
+        #expect(seen == ["s0", "s1"] + (4..<200).map { "s\($0)" } + ["s2", "-s3"])
     }
 
-    @Test("a walk leaves out what the caller's policies do not reach, unless a secret has a policy of its own")
+    @Test("a scan skips secrets outside the caller's policies, unless they have a resource policy")
     func reach() throws {
         for name in ["pay/a", "shop/a", "shop/b"] { _ = try fixture.create(name) }
         try fixture.apply(.putResourcePolicy(.of("shop/b"), policy: "{}"))
@@ -73,14 +73,14 @@ struct ChangeTests {
         #expect(found.map(\.arn.name.rawValue) == ["pay/a", "shop/b"])
     }
 
-    @Test("a prefix may be longer than what a key has of a name")
+    @Test("a prefix may be longer than the part of a name stored in the key")
     func longNames() throws {
         let start = String(repeating: "x", count: 500)
         for end in ["a1", "b1", "c1"] { _ = try fixture.create(start + end) }
         #expect(try names(watched(prefixes: [start + "a", start + "c"]), after: 0)?.names == [start + "a1", start + "c1"])
     }
 
-    @Test("a mutation from before the upgrade is tracked if the state is past it, and nothing is before that", arguments: [FeatureLevel.v0_8, .v0_9])
+    @Test("changes are tracked only once the state is upgraded, even for older mutations", arguments: [FeatureLevel.v0_8, .v0_9])
     func levels(layout: FeatureLevel) throws {
         let fixture = try StoreFixture(layout: layout)
         fixture.level = .v0_8
@@ -90,7 +90,7 @@ struct ChangeTests {
         #expect(try fixture.rowCount("removals") == (layout == .v0_9 ? 2 : 0))
     }
 
-    @Test("removals are forgotten after two days, and a position before them is told so")
+    @Test("removals expire after two days, and older positions are reported as expired")
     func expiry() throws {
         for name in ["a", "b"] { _ = try fixture.create(name) }
         try remove("a")
@@ -103,13 +103,13 @@ struct ChangeTests {
         #expect(try fixture.store.expiredRemovals(by: due, limit: 10) == [])
     }
 
-    @Test("an account that remembers too many removals forgets its oldest")
+    @Test("an account with too many removals drops the oldest")
     func limit() throws {
         for name in ["a", "b"] { _ = try fixture.create(name) }
         try remove("a")
-        let (store, between, key) = (fixture.store, fixture.index, Removals.key(StoreFixture.account))
+        let (store, between, key) = (fixture.store, fixture.index, RemovalsHeader.key(StoreFixture.account))
         var row: [UInt8] = []
-        Removals(count: Removals.countMax).encode(to: &row)
+        RemovalsHeader(count: RemovalsHeader.countMax).encode(to: &row)
         try store.environment.write { txn in
             try store.sealOutsideLog(row, in: store.tables.removals, key: ShortBytes { $0.write(raw: key) }, &txn)
         }
@@ -118,7 +118,7 @@ struct ChangeTests {
         #expect(try fixture.rowCount("removals") == 2)
     }
 
-    @Test("the bytes of the rows")
+    @Test("rows have a stable encoding")
     func bytes() throws {
         var record = SecretRecord(number: 1, SecretAddress.of("s").key, suffix: SecretReference.of("s").suffix, at: StoreFixture.start)
         let before = record.encode()
@@ -128,7 +128,7 @@ struct ChangeTests {
         #expect(try SecretRecord(decoding: after.span.bytes) == record)
 
         var row: [UInt8] = []
-        Removals(count: 2, forgottenThrough: 3).encode(to: &row)
+        RemovalsHeader(count: 2, prunedThrough: 3).encode(to: &row)
         #expect(row == [1, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 3])
 
         let arn = SecretReference.of("s").arn

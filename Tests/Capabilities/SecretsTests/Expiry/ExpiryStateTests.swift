@@ -7,7 +7,7 @@ import Testing
 @testable import State
 @testable import StateSupport
 
-@Suite("Dates in the state, and their findings")
+@Suite("Expiry dates in the state, and their findings")
 struct ExpiryStateTests {
     let fixture: StoreFixture
 
@@ -21,7 +21,7 @@ struct ExpiryStateTests {
         return .createSecret(CreateSecret(secret: .of(name), tags: tag.map { [SecretTag(key: ExpiryTag.key, value: $0)] } ?? [], version: version))
     }
 
-    /// Code and name of each, or how many it counts.
+    /// Returns each finding's code with its secret's name, or with its count for a summary finding.
     private func findings(on number: Int) throws -> [String] {
         try ExpiryFindings(store: fixture.store, now: day(number).adding(milliseconds: 1)).all().map { finding in
             guard case .secret(_, let arn) = finding.owner else { return "\(finding.code) +\(finding.count)" }
@@ -29,7 +29,7 @@ struct ExpiryStateTests {
         }
     }
 
-    @Test("advice, then a warning; a short life that ends sooner may have its notice later")
+    @Test("a short-lived value may get its notice later, but is listed by expiry date")
     func order() throws {
         try fixture.apply(creation("long", to: 40))
         try fixture.apply(creation("short", from: 30, to: 39))
@@ -39,7 +39,7 @@ struct ExpiryStateTests {
         #expect(try findings(on: 39) == ["secret-expired short", "secret-expiring long"])
     }
 
-    @Test("the date follows AWSCURRENT, also to a version that had lost all labels, and a deleted secret has none")
+    @Test("the date follows AWSCURRENT, even to a deprecated version, and a deleted secret has none")
     func changes() throws {
         try fixture.apply(creation("s", to: 1))
         #expect(try findings(on: 1) == ["secret-expired s"])
@@ -64,7 +64,7 @@ struct ExpiryStateTests {
         #expect(try findings(on: 1).contains("secret-expired off"))
     }
 
-    @Test("a poll reads only the rows that have changed, and counts those that it does not list")
+    @Test("a poll reads only changed rows, and counts the findings that it does not list")
     func many() throws {
         try fixture.applyAll { apply in
             for number in 0..<500 { try apply(creation("s\(number)", to: number + 1), StoreFixture.account, fixture.now) }
@@ -79,7 +79,7 @@ struct ExpiryStateTests {
         #expect(try fixture.store.withIndex(ExpiryGroup.self) { index, _ in index.readCount } == 501)
     }
 
-    @Test("an entry of the release before writes what that release writes")
+    @Test("an entry from the previous release stores no expiry")
     func oldLevel() throws {
         fixture.level = .v0_8
         try fixture.apply(creation("s", to: 1, tag: "2030-01-01"))
@@ -87,7 +87,7 @@ struct ExpiryStateTests {
         #expect(try fixture.record("s")?.versions.map(\.expiry) == [nil])
     }
 
-    @Test("the bytes")
+    @Test("expiry and author have a stable encoding")
     func bytes() throws {
         var bytes: [UInt8] = []
         bytes.write(ValueKind.binary, nil, author: nil)

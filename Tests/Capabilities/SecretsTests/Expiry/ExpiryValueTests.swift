@@ -7,17 +7,17 @@ import Testing
 @testable import State
 @testable import StateSupport
 
-@Suite("Dates in values and tags")
+@Suite("Expiry dates in values and tags")
 struct ExpiryValueTests {
-    /// From 2025-01-01, as UTCTime, to 2050-01-01, as GeneralizedTime.
-    static let digits = """
+    /// A certificate that is valid from 2025-01-01 (as UTCTime) to 2050-01-01 (as GeneralizedTime).
+    static let certificateBase64 = """
         MIHFMHmgAwIBAgIBATAFBgMrZXAwDDEKMAgGA1UEAwwBYTAgFw0yNTAxMDEwMDAw
         MDBaGA8yMDUwMDEwMTAwMDAwMFowDDEKMAgGA1UEAwwBYTAqMAUGAytlcAMhAPPI
         Z6duut7C0gqVlP+Rk8zXDTjyEG09SYqUetU5QGaWMAUGAytlcANBAO1qIaNO8m6Z
         hNsGergfLRk04zH6bQZprD6DeTF8etwCkvXuWT5pM9V8s15DMRHBV/sMTH0C3FEO
         iIhxTB6x7As=
         """
-    static let certificate = "-----BEGIN CERTIFICATE-----\n\(digits)\n-----END CERTIFICATE-----\n"
+    static let certificate = "-----BEGIN CERTIFICATE-----\n\(certificateBase64)\n-----END CERTIFICATE-----\n"
 
     private func at(_ seconds: Int64) -> Timestamp { Timestamp(millisecondsSince1970: seconds * 1_000) }
 
@@ -27,13 +27,13 @@ struct ExpiryValueTests {
 
     private func expiry(_ text: String) -> Expiry? { Expiry(of: SecretBytes(copying: text.utf8.span.bytes), writtenAt: at(400)) }
 
-    @Test("the notice is 30 days, or a third of a short life", arguments: [(365, 30), (90, 30), (9, 3), (0, 0), (-5, 0)])
+    @Test("the notice period is 30 days, or a third of a short lifetime", arguments: [(365, 30), (90, 30), (9, 3), (0, 0), (-5, 0)])
     func notice(lifeDays: Int, noticeDays: Int) {
         let end = StoreFixture.start
         #expect(Expiry(from: end.adding(days: -lifeDays), to: end).noticeFrom == end.adding(days: -noticeDays))
     }
 
-    @Test("a certificate, alone, behind a broken one, and in JSON")
+    @Test("a certificate is found alone, after a broken one, and in JSON")
     func certificates() {
         let inJSON = #"{"a":[{"b":""# + Self.certificate.replacing("\n", with: #"\n"#).replacing("/", with: #"\/"#) + #""}]}"#
         for text in [Self.certificate, "-----BEGIN CERTIFICATE-----\nAAAA\n" + Self.certificate, inJSON] {
@@ -41,22 +41,22 @@ struct ExpiryValueTests {
         }
     }
 
-    @Test("a cut certificate has no date, and a changed one does not trap")
+    @Test("a truncated certificate has no date, and a corrupted one does not trap")
     func damage() throws {
-        let der = try #require(Base64.decodeIgnoringSpareBits(Self.digits.replacing("\n", with: "")))
+        let der = try #require(Base64.decodeIgnoringSpareBits(Self.certificateBase64.replacing("\n", with: "")))
         for count in der.indices { #expect(der.prefix(count).withUnsafeBytes { CertificateValidity(der: $0) } == nil) }
         var readable = 0
-        for place in der.indices {
+        for offset in der.indices {
             for byte: UInt8 in [0, 0x7F, 0x80, 0x83, 0xFF] {
                 var changed = der
-                changed[place] = byte
+                changed[offset] = byte
                 if changed.withUnsafeBytes({ CertificateValidity(der: $0) }) != nil { readable += 1 }
             }
         }
         #expect((1..<der.count * 5).contains(readable))
     }
 
-    @Test("the life of a token begins with iat, with nbf, or with the write")
+    @Test("a token's lifetime starts at iat, at nbf, or at the write")
     func tokens() {
         #expect(expiry(token(#"{"iat":100,"nbf":700,"exp":1000}"#))?.noticeFrom == at(700))
         #expect(expiry(token(#"{"nbf":700,"exp":1e3}"#))?.noticeFrom == at(900))
@@ -65,7 +65,7 @@ struct ExpiryValueTests {
         #expect(expiry(token(#"{"exp":-9e999}"#))?.end == at(0))
     }
 
-    @Test("what only looks like a token")
+    @Test("text that only resembles a token has no expiry")
     func noTokens() {
         let good = token(#"{"exp":1000}"#)
         let others = [
@@ -75,7 +75,7 @@ struct ExpiryValueTests {
     }
 
     @Test(
-        "tags",
+        "tags accept dates and RFC 3339 times",
         arguments: ["1970-01-02", "1970-01-02T00:00:00Z", "1970-01-02t00:00:00.123z", "1970-01-02T01:30:00+01:30", "1970-01-01T23:00:00-01:00"])
     func tags(text: String) { #expect(ExpiryTag(text) == .date(at(86_400))) }
 
@@ -84,7 +84,7 @@ struct ExpiryValueTests {
         arguments: ["", "Never", "2030-02-30", "2030-1-1", "####-##-##", "2030-01-01T00:00:00", "2030-01-01T24:00:00Z", "2030-01-01 "])
     func invalidTags(text: String) { #expect(ExpiryTag(text) == .invalid) }
 
-    @Test("no date leaves a node before the cluster has the level", arguments: [FeatureLevel.v0_8, .v0_9])
+    @Test("no expiry is proposed before the cluster's level supports it", arguments: [FeatureLevel.v0_8, .v0_9])
     func level(level: FeatureLevel) throws {
         let (fixture, value) = (try StoreFixture(layout: level), SecretBytes(copying: Self.certificate.utf8.span.bytes))
         let version = fixture.store.valueCipher.newVersion(VersionID("v"), (.string, value), of: SecretReference.of("s").arn, at: fixture.now)

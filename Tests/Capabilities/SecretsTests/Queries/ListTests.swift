@@ -67,7 +67,7 @@ struct ListTests {
     @Test("a page opens a bounded number of records and says where to go on")
     func boundedExamination() throws {
         let fixture = try StoreFixture()
-        let count = Limits.recordsExaminedPerPageMax + 10
+        let count = StateLimits.recordsExaminedPerPageMax + 10
         try create(fixture, count: count)
         var query = ListQuery(account: StoreFixture.account)
         query.order = .name
@@ -77,7 +77,7 @@ struct ListTests {
             opened += 1
             return record.name == last
         }
-        #expect(opened == Limits.recordsExaminedPerPageMax)
+        #expect(opened == StateLimits.recordsExaminedPerPageMax)
         #expect(first.records.isEmpty)
         let next = try #require(first.next)
         query.cursor = next
@@ -93,7 +93,7 @@ struct ListTests {
             opened += 1
             return true
         }
-        #expect(opened == Limits.secretsPerPageMax + 1, "an unfiltered page costs the page")
+        #expect(opened == StateLimits.secretsPerPageMax + 1, "an unfiltered page costs the page")
     }
 
     @Test("entries passed over because they are scheduled are not opened")

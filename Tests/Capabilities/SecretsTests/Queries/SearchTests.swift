@@ -17,18 +17,18 @@ struct SearchTests {
 
     private func page(
         _ query: NameQuery, from cursor: [UInt8] = [], reach: [String] = [""], where isVisible: (String) -> Bool = { _ in true }
-    ) throws -> NameWalk {
+    ) throws -> NameScan {
         let ranges = try fixture.store.nameRanges(for: query, reach: Set(reach.map { Array($0.utf8) }))
-        var walk = NameWalk(query, from: cursor)
+        var walk = NameScan(query, from: cursor)
         while !walk.isDone { try walk.step(through: ranges, of: fixture.store) { isVisible($0.arn.name.rawValue) } }
         return walk
     }
 
-    private func entries(_ walk: NameWalk) -> [String] {
+    private func entries(_ walk: NameScan) -> [String] {
         (walk.records.map(\.name.rawValue) + walk.folders.map { "\($0.name) \($0.secretCount)" }).sorted()
     }
 
-    @Test("pages are the full slices of what a filter over all names gives", arguments: [NameQuery.Folding.none, .folders, .countedFolders])
+    @Test("pages are full and match a simple filter over all names", arguments: [NameQuery.Folding.none, .folders, .countedFolders])
     func againstModel(folding: NameQuery.Folding) throws {
         var generator = SplitMix(seed: 40)
         func word(_ counts: ClosedRange<Int>) -> String {
@@ -56,7 +56,7 @@ struct SearchTests {
         }
     }
 
-    @Test("only records that match and are in reach are opened, and one for each folder")
+    @Test("only matching, accessible records are decrypted, and only one per folder")
     func openedRecords() throws {
         for name in ["a/1", "a/2", "a/Stripe", "b/1", "b/stripe", "b/x/1"] { _ = try fixture.create(name) }
         #expect(try page(query("STRIPE")).openedCount == 2)
@@ -69,14 +69,14 @@ struct SearchTests {
         #expect(entries(try page(query(), reach: [])) == ["b/1"])
     }
 
-    @Test("a count goes on through several steps, and hidden secrets do not end a page")
+    @Test("a count spans several steps, and hidden secrets do not end a page")
     func steps() throws {
         let count = 1_100
         for number in 0..<count { _ = try fixture.create("many/\(number)") }
         _ = try fixture.create("z")
         var counted = query()
-        (counted.folding, counted.countsMax.first) = (.countedFolders, count)
-        var walk = NameWalk(counted, from: [])
+        (counted.folding, counted.folderCountLimits.first) = (.countedFolders, count)
+        var walk = NameScan(counted, from: [])
         try walk.step(through: NameRanges([[]], under: []), of: fixture.store) { _ in true }
         #expect(!walk.isDone && walk.openedCount < count)
         #expect(entries(try page(counted)) == ["many/ \(count)", "z"])
@@ -84,20 +84,20 @@ struct SearchTests {
         #expect(entries(last) == ["z"] && last.next == nil)
     }
 
-    @Test("a count stops at its limit, which is lower once the page has counted many, and hidden secrets are not counted")
+    @Test("counts are capped, lower later in a page, and exclude hidden secrets")
     func boundedCounts() throws {
         for (folder, count) in [("a", 9), ("b", 4), ("c", 9), ("d", 2)] {
             for number in 0..<count { _ = try fixture.create("\(folder)/\(number)") }
         }
         var counted = query()
-        (counted.folding, counted.countsMax) = (.countedFolders, (first: 4, laterFrom: 8, later: 2))
+        (counted.folding, counted.folderCountLimits) = (.countedFolders, (first: 4, laterFrom: 8, later: 2))
         let walk = try page(counted)
         #expect(walk.folders.map(\.secretCount) == [4, 4, 2, 2] && walk.folders.map(\.hasMore) == [true, false, true, false])
         #expect(walk.openedCount == 5 + 4 + 3 + 2)
         #expect(try page(counted) { $0 < "a/4" }.folders == [SecretFolder(name: "a/", secretCount: 4)])
     }
 
-    @Test("whole names find only themselves, and only in reach")
+    @Test("exact names match only themselves, and only if accessible")
     func wholeNames() throws {
         let long = "a/" + String(repeating: "x", count: 490)
         for name in ["a/1", "a/10", "a/2", "b/1", long, long + "y"] { _ = try fixture.create(name) }
@@ -106,7 +106,7 @@ struct SearchTests {
         #expect(try page(named, reach: ["secret:b/"]).openedCount == 1)
     }
 
-    @Test("a name that is too long for a key is found by its end")
+    @Test("a name longer than a database key is found by its end")
     func longNames() throws {
         let start = "long/" + String(repeating: "x", count: 490)
         for end in ["/One", "/two"] { _ = try fixture.create(start + end) }
@@ -115,13 +115,13 @@ struct SearchTests {
     }
 
     @Test(
-        "the start of an ARN's last field gives the start of a name",
+        "a prefix of an ARN's resource field maps to a name prefix",
         arguments: [
             ("", ""), ("sec", ""), ("key/", nil), ("secret:prod/", "prod/"), ("secret:db-", "db"), ("secret:my-db-AbCdEf", "my-db"),
             ("secret:a-b/", "a-b/"),
         ] as [(String, String?)])
-    func beginnings(literal: String, name: String?) {
-        #expect(NameRanges.beginning(ofNamesIn: Array(literal.utf8)) == name.map { Array($0.utf8) })
+    func namePrefixes(literal: String, name: String?) {
+        #expect(NameRanges.namePrefix(ofNamesIn: Array(literal.utf8)) == name.map { Array($0.utf8) })
     }
 
     @Test("a version keeps its author when it loses its labels, and a command with an author needs release 0.9")

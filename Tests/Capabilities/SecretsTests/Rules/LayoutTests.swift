@@ -9,11 +9,11 @@ import Testing
 @testable import State
 @testable import StateSupport
 
-@Suite("Secrets come to the layout of release 0.3")
+@Suite("Migrating secrets to the layout of release 0.3")
 struct LayoutTests {
     let keyring = Keyring.forTesting()
 
-    /// What queries tell of every secret, wherever its rows are.
+    /// Returns every secret as queries see it, independent of the row layout.
     private func contents(_ fixture: StoreFixture) throws -> [SecretRecord] {
         try [StoreFixture.account, StoreFixture.otherAccount].flatMap { account in
             var query = ListQuery(account: account)
@@ -28,7 +28,7 @@ struct LayoutTests {
                 }
                 for index in record.versions.indices {
                     record.versions[index].rowNumber = nil
-                    // Rows of versions take numbers, too.
+                    // Value numbers differ between layouts, since version rows use up numbers too.
                     record.versions[index].valueNumber = 0
                 }
                 record.others = .inRecord([])
@@ -41,7 +41,7 @@ struct LayoutTests {
         try fixture.store.environment.write { txn in try fixture.store.raise(to: .v0_3, in: &txn) }
     }
 
-    @Test("nothing is lost or changed, whatever was done before", arguments: sampled(1...4))
+    @Test("migration preserves the contents after any history", arguments: sampled(1...4))
     func migration(seed: UInt64) throws {
         var generator = CommandGenerator(seed: seed, keyTerm: keyring.currentTerm)
         let fixture = try StoreFixture(keyring: keyring, layout: .v0_2)
@@ -57,23 +57,23 @@ struct LayoutTests {
         }
     }
 
-    @Test("a secret is written in between as before and after", arguments: sampled(1...4))
+    @Test("writes behave the same before, during and after migration", arguments: sampled(1...4))
     func writesMeanwhile(seed: UInt64) throws {
         var generator = CommandGenerator(seed: seed, keyTerm: keyring.currentTerm)
         let mutations = (0..<1_200).map { _ in generator.mutation() }
         let old = try StoreFixture(keyring: keyring, layout: .v0_2)
-        let moving = try StoreFixture(keyring: keyring, layout: .v0_2)
+        let migrating = try StoreFixture(keyring: keyring, layout: .v0_2)
         for (number, mutation) in mutations.enumerated() {
-            if number == 400 { try raise(moving) }
-            #expect(try old.apply(mutation) == moving.apply(mutation), "entry \(number)")
-            // At the same place in both logs, as the index is part of what is stored.
-            if number == 800 { for fixture in [old, moving] { try fixture.apply(.migrate) } }
+            if number == 400 { try raise(migrating) }
+            #expect(try old.apply(mutation) == migrating.apply(mutation), "entry \(number)")
+            // Migrates at the same index in both logs, since the index is part of what is stored.
+            if number == 800 { for fixture in [old, migrating] { try fixture.apply(.migrate) } }
         }
-        #expect(try !moving.store.isMigrating() || moving.apply(.migrate) == .done)
-        #expect(try contents(old) == contents(moving))
+        #expect(try !migrating.store.isMigrating() || migrating.apply(.migrate) == .done)
+        #expect(try contents(old) == contents(migrating))
     }
 
-    @Test("a version has a row of its own while it has no label")
+    @Test("only unlabelled versions have their own row")
     func rows() throws {
         let fixture = try StoreFixture()
         for number in 1...4 { _ = number == 1 ? try fixture.create("s", token: "v1") : try fixture.put("s", "v\(number)") }
@@ -86,18 +86,18 @@ struct LayoutTests {
         #expect(try fixture.rowCount("versions") == 0 && fixture.rowCount("values") == 0)
     }
 
-    @Test("a row that was taken away, moved or altered is noticed before anything is decided by it", arguments: 0..<3)
-    func altered(how: Int) throws {
+    @Test("a removed, swapped or altered row is detected before it is used", arguments: 0..<3)
+    func altered(variant: Int) throws {
         let fixture = try StoreFixture()
         for number in 1...5 { _ = number == 1 ? try fixture.create("s", token: "v1") : try fixture.put("s", "v\(number)") }
         let versions = fixture.store.tables.versions.raw
         let keys = try fixture.dump().filter { $0.table == "versions" }.map(\.key)
         let (key, other) = (keys[0], keys[1])
         try fixture.store.environment.write { txn in
-            let found = try versions.get((how == 1 ? other : key).span.bytes, in: txn)?.withUnsafeBytes { [UInt8]($0) }
+            let found = try versions.get((variant == 1 ? other : key).span.bytes, in: txn)?.withUnsafeBytes { [UInt8]($0) }
             var row = try #require(found)
-            if how == 2 { row[row.count - 1] ^= 1 }
-            if how == 0 { try versions.delete(key.span.bytes, in: &txn) } else { try versions.put(key.span.bytes, row.span.bytes, in: &txn) }
+            if variant == 2 { row[row.count - 1] ^= 1 }
+            if variant == 0 { try versions.delete(key.span.bytes, in: &txn) } else { try versions.put(key.span.bytes, row.span.bytes, in: &txn) }
         }
         #expect(throws: (any Error).self) { try fixture.store.record(at: .of("s"), withDeprecated: true) }
         #expect(throws: (any Error).self) { try fixture.store.value(at: .of("s"), VersionSelector(id: VersionID("v1"))) }

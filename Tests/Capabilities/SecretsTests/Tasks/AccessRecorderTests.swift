@@ -196,7 +196,7 @@ struct AccessRecorderTests {
             if case .recordAccess(let marks, _)? = mutation.command.value as? SecretCommand { marks.count } else { 0 }
         }
         #expect(counts.reduce(0, +) == AccessRecorder.marksMax)
-        #expect(counts.allSatisfy { $0 <= Limits.accessMarksPerCommandMax })
+        #expect(counts.allSatisfy { $0 <= StateLimits.accessMarksPerCommandMax })
         #expect(Set(log.mutations.map(\.account)) == [StoreFixture.account, StoreFixture.otherAccount])
     }
 
@@ -234,7 +234,7 @@ struct AccessRecorderTests {
         let log = log
         let sweeper = DeletionSweeper(logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         let state = StateHandle(store: fixture.store, log: log, visibility: log, clock: { later })
-        let sweeping = Task { await sweeper.run(with: state.leading(on: log) { _ in while !Task.isCancelled { await Task.yield() } }) }
+        let sweeping = Task { await sweeper.run(with: state.forLeadership(on: log) { _ in while !Task.isCancelled { await Task.yield() } }) }
         while log.mutations.count < DeletionSweeper.secretsPerSweepMax { await Task.yield() }
         let first = log.mutations.map(\.command)
         log.answer(.success(.done))

@@ -118,7 +118,7 @@ struct StoreOverLogTests {
         housekeeping.close()
         let sweeper = DeletionSweeper(logger: logger)
         let state = StateHandle(store: node.store, log: log, visibility: log.applier, clock: { later })
-        let sweeping = Task { await sweeper.run(with: state.leading(on: log) { _ in await Task.yield() }) }
+        let sweeping = Task { await sweeper.run(with: state.forLeadership(on: log) { _ in await Task.yield() }) }
         while try node.store.record(at: .of("due")) != nil { await node.everythingVisible() }
         sweeping.cancel()
         await sweeping.value

@@ -4,9 +4,9 @@ import Testing
 
 @testable import PeerLinks
 
-@Suite("Parts of a link")
+@Suite("Peer link components")
 struct PartsTests {
-    @Test("the wait doubles up to its limit, never less than half of it, and begins anew after a reset")
+    @Test("backoff doubles up to its limit, jitters by at most half, and restarts after a reset")
     func backoff() {
         var random = SplitMix(seed: 1)
         var backoff = Backoff(from: .milliseconds(50), to: .seconds(2))

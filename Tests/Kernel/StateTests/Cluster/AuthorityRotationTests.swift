@@ -11,7 +11,7 @@ import struct Raft.NodeID
 @testable import State
 @testable import StateSupport
 
-@Suite("The rotation of the cluster's authority")
+@Suite("Rotation of the cluster CA")
 struct AuthorityRotationTests {
     private static let other = Region(name: "eu-west-1", clusterID: "c", authorityPEM: "X", endpoints: [])
 
@@ -39,7 +39,7 @@ struct AuthorityRotationTests {
 
     private func confirm(_ bundle: String) throws -> Outcome { try apply(.confirm(pairedCluster: Self.other.name, bundle: Digest(ofBundle: bundle))) }
 
-    @Test("both are trusted before the new one signs, and the old one is dropped last")
+    @Test("both CAs are trusted before the new one signs, and the old one is dropped last")
     func phases() throws {
         var seen: [[String]] = []
         for step in [begin, advance, advance, advance] {
@@ -52,33 +52,33 @@ struct AuthorityRotationTests {
         #expect(try advance() == .failed(.expired))
     }
 
-    @Test("what was decided on an older state is refused")
+    @Test("commands based on an outdated state are refused")
     func outdated() throws {
         var stale = try sealedKey()
         stale[4] = 0
-        #expect(try apply(.begin(nextPEM: "NEW", sealedNextKey: stale)) == .failed(.expired), "its key is under keys that are not in use")
+        #expect(try apply(.begin(nextPEM: "NEW", sealedNextKey: stale)) == .failed(.expired), "the CA key is sealed under a key term that is not in use")
         #expect(try begin() == .done)
         #expect(try begin() == .failed(.expired))
         let since = try #require(try record.rotation).since
         #expect(try apply(.advance(from: since - 1, nextNode: NodeID(2))) == .failed(.expired))
         _ = try fixture.createToken("t")
         _ = try fixture.admit("second", token: "t")
-        #expect(try apply(.advance(from: since, nextNode: NodeID(2))) == .failed(.expired), "nobody has asked the node that joined")
+        #expect(try apply(.advance(from: since, nextNode: NodeID(2))) == .failed(.expired), "the newly joined node was not queried")
     }
 
-    @Test("no phase ends before each region has confirmed its authorities")
+    @Test("a phase ends only after every region confirms the CA bundle")
     func regions() throws {
         try fixture.apply(.region(.pair(Self.other, token: nil)))
         #expect(try begin() == .done)
         #expect(try advance() == .failed(.expired))
         for bundle in ["CANEW", "CA"] { #expect(try confirm(bundle) == .done) }
-        #expect(try advance() == .failed(.expired), "it was restored from a snapshot")
+        #expect(try advance() == .failed(.expired), "the region was restored from a snapshot")
         #expect(try confirm("CANEW") == .done)
         #expect(try [advance(), advance(), advance()] == [.done, .done, .failed(.expired)])
         #expect(try [confirm("NEW"), advance()] == [.done, .done])
     }
 
-    @Test("unused tokens end with the old authority")
+    @Test("unused tokens are revoked when the new CA takes over")
     func tokens() throws {
         #expect(try begin() == .done)
         for token in ["used", "unused"] { _ = try fixture.createToken(token) }
@@ -89,12 +89,12 @@ struct AuthorityRotationTests {
         #expect(try fixture.store.regionTokenKeys().isEmpty)
     }
 
-    @Test("pairing again adds no authority to a region")
+    @Test("pairing again adds no CA to a region")
     func pairingAgain() throws {
         func pair(_ authorities: String) throws -> Outcome {
-            var card = Self.other
-            card.authorityPEM = authorities
-            return try fixture.apply(.region(.pair(card, token: nil)))
+            var region = Self.other
+            region.authorityPEM = authorities
+            return try fixture.apply(.region(.pair(region, token: nil)))
         }
         #expect(try [pair("X"), pair("XY")] == [.done, .done])
         #expect(try fixture.store.region(Self.other.name)?.region.authorityPEM == "X")
@@ -105,7 +105,7 @@ struct AuthorityRotationTests {
         #expect(try pair("Y") == .failed(.region(.regionTaken(Self.other.name))))
     }
 
-    @Test("the bytes of the commands and of the record are fixed")
+    @Test("the commands and the record have a fixed encoding")
     func bytes() throws {
         let abc = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
         let commands: [(AuthorityCommand, String)] = [

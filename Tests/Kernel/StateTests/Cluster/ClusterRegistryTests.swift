@@ -93,7 +93,7 @@ struct ClusterRegistryTests {
     func tokenLimits() throws {
         #expect(try fixture.createToken("0") == .done)
         #expect(try fixture.createToken("0") == refused(.joinTokenAlreadyExists))
-        for number in 1..<Limits.joinTokensMax { #expect(try fixture.createToken("\(number)") == .done) }
+        for number in 1..<StateLimits.joinTokensMax { #expect(try fixture.createToken("\(number)") == .done) }
         #expect(try fixture.createToken("more") == refused(.tooManyJoinTokens))
         #expect(try fixture.cluster(.createJoinToken(hash: .of("more"), expiresAt: fixture.now.adding(days: 9)), at: fixture.now.adding(days: 2)) == .done)
     }
@@ -195,9 +195,9 @@ struct ClusterRegistryTests {
             let claim = String(repeating: "a", count: count)
             return PodTrust(issuer: claim, audience: claim, subject: claim, keySet: String(repeating: "k", count: keySet))
         }
-        #expect(trust(Limits.podClaimBytesMax, keySet: Limits.podKeySetBytesMax).isReadable)
-        #expect(!trust(Limits.podClaimBytesMax + 1).isReadable)
-        #expect(!trust(1, keySet: Limits.podKeySetBytesMax + 1).isReadable)
+        #expect(trust(StateLimits.podClaimBytesMax, keySet: StateLimits.podKeySetBytesMax).isDecodable)
+        #expect(!trust(StateLimits.podClaimBytesMax + 1).isDecodable)
+        #expect(!trust(1, keySet: StateLimits.podKeySetBytesMax + 1).isDecodable)
     }
 
     @Test("a node may show its old key and the next one, and no third")

@@ -1,13 +1,13 @@
 import ByteCodec
 import Testing
 
-@Suite("The codec below all formats")
+@Suite("Byte codec")
 struct ByteCodecTests {
     private func read<Value>(_ bytes: [UInt8], _ body: (inout ByteReader) throws(DecodingFailure) -> Value) throws(DecodingFailure) -> Value {
         try ByteReader.decode(bytes.span.bytes, body)
     }
 
-    @Test func `numbers have their most significant byte first, and lengths one of three forms`() throws {
+    @Test func `numbers are big-endian, and lengths have three forms`() throws {
         var bytes: [UInt8] = []
         bytes.write(0x0102 as UInt16)
         bytes.write(-2 as Int32)
@@ -27,8 +27,8 @@ struct ByteCodecTests {
     }
 
     @Test(arguments: [0, 1, 127, 128, 16_383, 16_384, 65_535, 1 << 28, Int(UInt32.max)])
-    func `a count comes back, and is refused above its limit`(count: Int) throws {
-        for form in [LengthForm.shortest, .uint16, .uint32] where form != .uint16 || count <= 65_535 {
+    func `a count round-trips, and is refused above its limit`(count: Int) throws {
+        for form in [LengthForm.varint, .uint16, .uint32] where form != .uint16 || count <= 65_535 {
             var bytes: [UInt8] = []
             bytes.write(count: count, form)
             #expect(try read(bytes) { reader throws(DecodingFailure) in try reader.count(form, max: count) } == count)
@@ -39,11 +39,11 @@ struct ByteCodecTests {
     }
 
     @Test(arguments: [[0xFF, 0xFF, 0xFF, 0xFF, 0x0F], [0x80, 0x00], [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF], [0x81, 0x04]] as [[UInt8]])
-    func `lengths beyond their limits and longer than they must be are refused`(bytes: [UInt8]) {
+    func `oversized and overlong lengths are refused`(bytes: [UInt8]) {
         #expect(throws: DecodingFailure.limitExceeded) { try read(bytes) { reader throws(DecodingFailure) in try reader.field(max: 512) } }
     }
 
-    @Test func `a list that claims more than the bytes hold is refused before room is made for it`() {
+    @Test func `a list count beyond the remaining bytes is refused before allocation`() {
         let bytes: [UInt8] = [0xFF, 0xFF, 0xFF, 0xFF, 0, 0, 0, 0, 0, 0, 0, 0]
         #expect(throws: DecodingFailure.truncated) {
             try read(bytes) { reader throws(DecodingFailure) in
@@ -52,12 +52,12 @@ struct ByteCodecTests {
         }
     }
 
-    @Test func `what is not as it must be has its own failure`() {
+    @Test func `each kind of malformed input has its own error`() {
         #expect(throws: DecodingFailure.unknownValue) { try read([2]) { reader throws(DecodingFailure) in try reader.flag() } }
         #expect(throws: DecodingFailure.unknownValue) { try read([1, 2]) { reader throws(DecodingFailure) in try reader.expect([1, 3]) } }
         #expect(throws: DecodingFailure.malformedText) { try read([1, 0xFF]) { reader throws(DecodingFailure) in try reader.text() } }
         #expect(throws: DecodingFailure.trailingBytes) { try read([1, 1]) { reader throws(DecodingFailure) in try reader.flag() } }
-        // The value ends before the length that stands before it says.
+        // The value is shorter than its length prefix says.
         #expect(throws: DecodingFailure.trailingBytes) {
             try read([2, 1, 1]) { reader throws(DecodingFailure) in
                 try reader.sized(max: 2) { reader throws(DecodingFailure) in try reader.flag() }

@@ -253,7 +253,7 @@ struct CodecTests {
     @Test("from release 0.3 on, a record has what finds the versions without labels, and these have rows of their own")
     func goldenVersions() throws {
         var record = Self.record
-        record.others = .apart(VersionIndex([.init(mark: 9, rowNumber: 7, valueNumber: 1), .init(mark: 10, rowNumber: 1 << 40, valueNumber: 5)]))
+        record.others = .separateRows(VersionIndex([.init(mark: 9, rowNumber: 7, valueNumber: 1), .init(mark: 10, rowNumber: 1 << 40, valueNumber: 5)]))
         let bytes = record.encode()
         let old = Self.hex(Self.record.encode())
         let end = "02" + "0009" + "07" + "06" + "000a" + "f9ffffffff1f" + "fbffffffff1f"
@@ -265,7 +265,7 @@ struct CodecTests {
         record.versions[0].rowNumber = 20
         let reduced = try SecretRecord(decoding: record.encode().span.bytes)
         let mark = UInt16(VersionID("v").mark >> 16)
-        guard case .apart(let index) = reduced.others else { preconditionFailure("the record had rows apart") }
+        guard case .separateRows(let index) = reduced.others else { preconditionFailure("the record had rows apart") }
         #expect(index.entries == [.init(mark: 9, rowNumber: 7, valueNumber: 1), .init(mark: mark, rowNumber: 20, valueNumber: 8), .init(mark: 10, rowNumber: 1 << 40, valueNumber: 5)])
 
         var row: [UInt8] = []
@@ -309,7 +309,7 @@ struct CodecTests {
     func goldenKeys() {
         let key = SecretKey(account: StoreFixture.account, name: SecretReference.of("n").name)
         #expect(Self.hex(StateKeys.secret(key).array) == "0000001cbe991a14" + "6e")
-        #expect(Self.hex(ListKey.key(Self.record, at: SecretPlace(Self.record), order: .created).array) == "0000001cbe991a14" + "01" + "0000000000000001" + "0000000000000003")
+        #expect(Self.hex(ListKey.key(Self.record, at: SecretSortKeys(Self.record), order: .created).array) == "0000001cbe991a14" + "01" + "0000000000000001" + "0000000000000003")
         #expect(Self.hex(ListKey.value(Self.record).array) == "01" + "0000001cbe991a14" + "6e")
         let long = StateKeys.secret(SecretKey(account: key.account, name: SecretReference.of(String(repeating: "n", count: 512)).name)).array.dropFirst(8).map(\.self)
         #expect(long.count == 480 && long[446] == UInt8(ascii: "n") && long[447] == 0xFF)

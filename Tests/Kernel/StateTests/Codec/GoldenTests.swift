@@ -12,35 +12,35 @@ import struct Raft.NodeID
 @testable import State
 @testable import StateSupport
 
-/// Logs, states and images on disk are read by later versions.
-@Suite("Bytes that never change")
+/// These encodings must never change, because later versions read the logs, states and snapshots on disk.
+@Suite("Golden encodings")
 struct GoldenTests {
     private static let abc = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad" // SHA-256 of "abc" (FIPS 180-4)
     private static let time = Timestamp(millisecondsSince1970: 3)
 
     private static func hex(_ bytes: [UInt8]) -> String { bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() }
 
-    /// The beginnings of the hashes, so that a changed encoding is found by its place.
-    private static func marks(_ encodings: [[UInt8]]) -> String {
+    /// Returns a short hash of each encoding, so that the position of a mismatch identifies the changed encoding.
+    private static func shortHashes(_ encodings: [[UInt8]]) -> String {
         encodings.map { String(SHA256.hash($0.span.bytes).hex.prefix(6)) }.joined(separator: " ")
     }
 
-    @Test("of every command")
+    @Test("every command has a fixed encoding")
     func commands() {
-        let marks = """
+        let expected = """
             718134 e9d93a fdfd2b 6fe1ec f1dc67 50cdfc 3267d8 e7c064 8a3025 619814 260c97 4e7610 0f08c2 3259cf 3bca3b 7628b3 \
             b1d30b 2c0c9f 257ae8 a8f412 32dd77 bdc789 9bf454 429264 163e31 3076a6 d19667 4afc90 b4e15c 0d9610 bf5f91 49d8da \
             e94426 b8af51 3dea7c e022ea 057a5e
             """
-        #expect(Self.marks(CodecTests.commands.map { Mutation.fixed($0).encode() }) == marks)
+        #expect(Self.shortHashes(CodecTests.commands.map { Mutation.fixed($0).encode() }) == expected)
     }
 
-    /// Format 4 is that of release 0.4.0.
-    @Test("of what a command was allowed by")
+    /// Release 0.4.0 writes format 4.
+    @Test("permits have a fixed encoding")
     func permits() {
         var mutation = Mutation.fixed(.createAccount)
         mutation.basis = 9
-        mutation.permit = Permit(accounts: [AccessBasis(account: StoreFixture.account, revision: 5)], protection: .of("abc"))
+        mutation.permit = Permit(accounts: [AccessBasis(account: StoreFixture.account, revision: 5)], resourceFingerprint: .of("abc"))
         let head = "0102030405060708" + "090a0b0c0d0e0f10" + "0000001cbe991a14" + "00000123456789ab" + "00000007" + "0000000000000009"
         let accounts = "01" + "0000001cbe991a14" + "0000000000000005"
         mutation.level = .v0_4
@@ -49,17 +49,17 @@ struct GoldenTests {
         #expect(Self.hex(mutation.encode()) == "05" + head + "0004" + accounts + "01" + Self.abc + "0d")
     }
 
-    @Test("of every outcome and failure")
+    @Test("every outcome and failure has a fixed encoding")
     func outcomes() {
-        let marks = """
+        let expected = """
             e99d0b 49a86c 7905a9 a8d5dd 4f2048 cccf61 7e5330 fbb9fa cc10d3 f7ab36 5cc675 740884 579d07 e1bf60 edc1c8 fd1d6f \
             b0c489 c3c3b2 dd3a78 3bb615 5439bc c6a29f 877867 056a54 e7a382 d6d28d d2ccb6 2f217f 3c1091 94c640 39d877 131f2b \
             113f7e 461485 444512 93fa0e 7d8db3 224c8a aa685b eec13d 2a698d d07bec 497138 1c5a62
             """
-        #expect(Self.marks(CodecTests.outcomes.map { $0.encode() }) == marks)
+        #expect(Self.shortHashes(CodecTests.outcomes.map { $0.encode() }) == expected)
     }
 
-    @Test("of rows")
+    @Test("rows have a fixed encoding")
     func rows() throws {
         let key = StoredAccessKey(id: "AK", account: StoreFixture.account, wrappedSecret: [1, 2], isActive: true, createdAt: Self.time)
         #expect(Self.hex(key.encode()) == "01" + "02414b" + "0000001cbe991a14" + "020102" + "01" + "0000000000000003")
@@ -84,10 +84,10 @@ struct GoldenTests {
         #expect(try BackupRecord(decoding: backups.encode().span.bytes) == backups)
     }
 
-    @Test("of the state hash, and of the row of a membership")
+    @Test("the state hash and the membership row are fixed")
     func stateHash() throws {
         let fixture = try StoreFixture()
-        // Refused, so that no row is sealed by a key of this run.
+        // The mutation is refused, so no row is sealed with this run's random keys.
         #expect(try fixture.apply(Mutation.fixed(.restoreSecret(.of("n")))).failure != nil)
         try fixture.passMembership([7, 8], at: 2, term: 1)
         // Each entry: SHA-256(hash before || index || term || changes).
@@ -97,7 +97,7 @@ struct GoldenTests {
         #expect(Self.hex(row.value) == "01" + "0000000000000002" + "0708")
     }
 
-    @Test("of images")
+    @Test("snapshots have a fixed encoding")
     func images() {
         let position = SnapshotPosition(appliedIndex: 5, appliedTerm: 6, stateHash: .of("abc"))
         let header = SnapshotHeader(

@@ -6,7 +6,7 @@ import Testing
 @testable import State
 @testable import StateSupport
 
-@Suite("A node knows which rows of an account have changed, or knows that it does not")
+@Suite("Journal of an account's changed rows")
 struct AccountJournalTests {
     private let account = StoreFixture.account
     private let fixture: StoreFixture
@@ -24,7 +24,7 @@ struct AccountJournalTests {
         try fixture.apply(.changeIdentities(ChangeIdentities(basis: try basis(), rows: [.init(key: [3, name], content: content)])))
     }
 
-    @Test func `only the rows that changed are read, as they are now`() throws {
+    @Test func `only changed rows are read, with their current content`() throws {
         for name in UInt8(1)...20 { try write(name, [0]) }
         let known = try basis().revision
         #expect(try fixture.store.identityChanges(of: account, after: known)?.rows == [])
@@ -36,7 +36,7 @@ struct AccountJournalTests {
         #expect(changes.rows.sorted { $0.key[1] < $1.key[1] } == [.init(key: [3, 1], content: [2]), .init(key: [3, 2], content: nil)])
     }
 
-    @Test func `a destroyed key takes its aliases and grants along`() throws {
+    @Test func `destroying a key also removes its aliases and grants`() throws {
         let key = KeyRecord(id: .random(in: account), createdAt: StoreFixture.start, policy: "{}")
         var grant = KeyGrant(key: key.id, issuer: account, createdAt: key.createdAt, grantee: "AIDA", scope: .init(operations: [], constraint: nil))
         grant.id = "1"
@@ -49,29 +49,29 @@ struct AccountJournalTests {
         #expect(changes.count == 3 && expected.allSatisfy { changes.contains($0) })
     }
 
-    @Test func `a revision that came another way is a gap`() {
+    @Test func `a revision that bypassed the journal is a gap`() {
         let journal = AccountJournal()
-        journal.note(JournalRow.alias("a"), of: account, at: 5)
-        journal.noteRevision(5, after: 2, of: account)
-        #expect(journal.rows(JournalRow.self, of: account, after: 2, through: 5) == [.alias("a")])
-        #expect(journal.rows(JournalRow.self, of: account, after: 1, through: 5) == nil)
-        // As by a snapshot, or by new keys of the cluster.
-        #expect(journal.rows(JournalRow.self, of: account, after: 5, through: 7) == nil)
-        journal.note(JournalRow.alias("b"), of: account, at: 9)
-        journal.noteRevision(9, after: 7, of: account)
-        #expect(journal.rows(JournalRow.self, of: account, after: 5, through: 9) == nil)
-        #expect(journal.rows(JournalRow.self, of: account, after: 7, through: 9) == [.alias("b")])
+        journal.recordChange(KeyJournalRow.alias("a"), of: account, at: 5)
+        journal.recordRevision(5, after: 2, of: account)
+        #expect(journal.rows(KeyJournalRow.self, of: account, after: 2, through: 5) == [.alias("a")])
+        #expect(journal.rows(KeyJournalRow.self, of: account, after: 1, through: 5) == nil)
+        // A snapshot or a rotation of the cluster's keys changes the revision without a journal entry.
+        #expect(journal.rows(KeyJournalRow.self, of: account, after: 5, through: 7) == nil)
+        journal.recordChange(KeyJournalRow.alias("b"), of: account, at: 9)
+        journal.recordRevision(9, after: 7, of: account)
+        #expect(journal.rows(KeyJournalRow.self, of: account, after: 5, through: 9) == nil)
+        #expect(journal.rows(KeyJournalRow.self, of: account, after: 7, through: 9) == [.alias("b")])
     }
 
-    @Test func `rows that were dropped are a gap`() {
+    @Test func `rows evicted from the journal are a gap`() {
         let journal = AccountJournal()
         let last = UInt64(AccountJournal.rowCountMax) + 10
         for index in 2...last {
-            journal.note(JournalRow.alias("\(index)"), of: account, at: index)
-            journal.noteRevision(index, after: index - 1, of: account)
+            journal.recordChange(KeyJournalRow.alias("\(index)"), of: account, at: index)
+            journal.recordRevision(index, after: index - 1, of: account)
         }
         let oldest = UInt64(AccountJournal.rowCountMax / 2) + 1
-        #expect(journal.rows(JournalRow.self, of: account, after: oldest - 1, through: last) == nil)
-        #expect(journal.rows(JournalRow.self, of: account, after: oldest, through: last)?.count == Int(last - oldest))
+        #expect(journal.rows(KeyJournalRow.self, of: account, after: oldest - 1, through: last) == nil)
+        #expect(journal.rows(KeyJournalRow.self, of: account, after: oldest, through: last)?.count == Int(last - oldest))
     }
 }

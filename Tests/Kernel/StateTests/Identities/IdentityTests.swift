@@ -6,7 +6,7 @@ import Testing
 @testable import State
 @testable import StateSupport
 
-@Suite("Identities are changed by whoever knows them")
+@Suite("Identity changes are checked against the account's revision")
 struct IdentityTests {
     private let account = StoreFixture.account
 
@@ -20,7 +20,7 @@ struct IdentityTests {
         try #require(try fixture.store.identities(of: account, after: .max)).revision
     }
 
-    /// Writes rows, text by key, on the newest revision or on another.
+    /// Writes text rows by key, based on `revision` or by default on the newest revision.
     private func change(_ fixture: StoreFixture, _ rows: [String: String?], on revision: UInt64? = nil) throws -> Outcome {
         let basis = AccessBasis(account: account, revision: try revision ?? self.revision(fixture))
         let rows = rows.sorted { $0.key < $1.key }.map { row in
@@ -35,7 +35,7 @@ struct IdentityTests {
             uniqueKeysWithValues: rows.changed.map { (String(decoding: $0.key, as: UTF8.self), String(decoding: $0.content, as: UTF8.self)) })
     }
 
-    @Test("rows are written, replaced and taken away, and only what is newer is read again")
+    @Test("rows are written, replaced and deleted, and only newer rows are read again")
     func rows() throws {
         let fixture = try fixture()
         #expect(try change(fixture, ["user/ann": "1", "user/bob": "1", "role/app": "1"]) == .done)
@@ -47,7 +47,7 @@ struct IdentityTests {
         #expect(Set(rows.keys.map { String(decoding: $0, as: UTF8.self) }) == ["user/ann", "role/app"])
     }
 
-    @Test("of two that know the same, the second is refused and changes nothing")
+    @Test("the second of two changes on one revision is refused and changes nothing")
     func conflict() throws {
         let fixture = try fixture()
         let known = try revision(fixture)
@@ -56,7 +56,7 @@ struct IdentityTests {
         #expect(try contents(fixture) == ["user/ann": "1"])
     }
 
-    @Test("another account's identities are its own")
+    @Test("a change does not affect another account")
     func accounts() throws {
         let fixture = try fixture()
         #expect(try fixture.apply(.createAccount, account: StoreFixture.otherAccount) == .done)
@@ -67,11 +67,11 @@ struct IdentityTests {
         #expect(try fixture.store.identities(of: .nobody, after: 0) == nil)
     }
 
-    /// What a caller is allowed a write of `db` by, as things are now.
+    /// Returns a permit for writing `db`, based on the current state.
     private func permit(_ fixture: StoreFixture) throws -> Permit {
         Permit(
             accounts: [AccessBasis(account: account, revision: try revision(fixture))],
-            protection: try fixture.store.protection(of: .of("db"))?.fingerprint)
+            resourceFingerprint: try fixture.store.protection(of: .of("db"))?.fingerprint)
     }
 
     private func put(_ token: String, by permit: Permit, in fixture: StoreFixture) throws -> Outcome {
@@ -81,23 +81,23 @@ struct IdentityTests {
             Mutation(account: account, at: fixture.now, keyTerm: keyTerm, level: fixture.level, permit: permit, command: command))
     }
 
-    private static func protecting(_ name: String) -> [Command] {
+    private static func policyAndTagChanges(_ name: String) -> [Command] {
         [
             .putResourcePolicy(.of(name), policy: "{}"), .deleteResourcePolicy(.of(name)),
             .tagResource(.of(name), [SecretTag(key: TagKey("a"), value: "b")]), .untagResource(.of(name), [TagKey("a")]),
         ]
     }
 
-    /// At the level of release 0.4.0, and at today's.
+    /// Runs at the feature levels of releases 0.4.0 and 0.5.0.
     @Test(
-        "a write that was allowed by what does not hold any more is refused, and the same write is taken when it was decided again",
+        "a write with an outdated permit is refused, and accepted with a fresh one",
         arguments: [FeatureLevel.v0_4, .v0_5])
     func authorizedWrites(level: FeatureLevel) throws {
         let fixture = try StoreFixture(layout: level)
         fixture.level = level
         #expect(try fixture.apply(.createAccount) == .done)
         _ = try fixture.create("db", token: "1")
-        let changes = Self.protecting("db") + [.putAccessKey(PutAccessKey(id: "AKIA1", wrappedSecret: [1], isActive: false))]
+        let changes = Self.policyAndTagChanges("db") + [.putAccessKey(PutAccessKey(id: "AKIA1", wrappedSecret: [1], isActive: false))]
         for (number, command) in changes.enumerated() {
             let known = try permit(fixture)
             #expect(try put("before-\(number)", by: known, in: fixture).failure == nil)
@@ -108,18 +108,19 @@ struct IdentityTests {
         #expect(try fixture.record("db")?.versions.contains { $0.id.rawValue.hasPrefix("late") } == false)
     }
 
-    @Test("tags and policies of other secrets hold nobody up")
+    @Test("tag and policy changes on other secrets do not invalidate a permit")
     func otherSecrets() throws {
         let fixture = try fixture()
         for name in ["db", "web"] { _ = try fixture.create(name, token: "1") }
         let known = try permit(fixture)
-        for (number, command) in Self.protecting("web").enumerated() {
+        for (number, command) in Self.policyAndTagChanges("web").enumerated() {
             #expect(try fixture.apply(command).failure == nil)
             #expect(try put("\(number)", by: known, in: fixture).failure == nil)
         }
     }
 
-    @Test("whoever has not heard of the new level decides again, for accounts do not tell of secrets any more")
+    /// From level 0.5 on, an account's revision no longer covers the tags and policies of its secrets.
+    @Test("a write authorized at the previous level must be authorized again")
     func lateProposer() throws {
         let fixture = try fixture()
         _ = try fixture.create("db", token: "1")
@@ -129,7 +130,7 @@ struct IdentityTests {
         #expect(try put("again", by: permit(fixture), in: fixture).failure == nil)
     }
 
-    @Test("a write of a secret's value leaves the account as it is")
+    @Test("writing a secret's value does not change the account's revision")
     func valuesDoNotCount() throws {
         let fixture = try fixture()
         let known = try revision(fixture)
@@ -138,23 +139,23 @@ struct IdentityTests {
         #expect(try revision(fixture) == known)
     }
 
-    @Test("mutations with what they were allowed by are read as they were written")
+    @Test("mutations round-trip with their permits")
     func codec() throws {
         let change = ChangeIdentities(
             basis: AccessBasis(account: account, revision: 7), rows: [.init(key: [1, 2], content: [3]), .init(key: [1], content: nil)])
         let accounts = [AccessBasis(account: account, revision: 5), AccessBasis(account: StoreFixture.otherAccount, revision: 6)]
-        for permit in [nil, Permit(accounts: accounts), Permit(accounts: accounts, protection: .of("abc"))] {
+        for permit in [nil, Permit(accounts: accounts), Permit(accounts: accounts, resourceFingerprint: .of("abc"))] {
             let mutation = Mutation(
                 account: account, at: StoreFixture.start, keyTerm: 1, basis: 9, permit: permit, command: .changeIdentities(change))
             #expect(try Mutation(decoding: mutation.encode().span.bytes) == mutation)
         }
     }
 
-    @Test("programs of earlier levels are not told more than they know", arguments: [FeatureLevel.v0_1, .v0_2, .v0_3, .v0_4])
+    @Test("earlier levels omit the permit fields that they do not support", arguments: [FeatureLevel.v0_1, .v0_2, .v0_3, .v0_4])
     func earlierLevels(level: FeatureLevel) throws {
         let accounts = [AccessBasis(account: account, revision: 5)]
         var mutation = Mutation(
-            account: account, at: StoreFixture.start, keyTerm: 1, basis: 9, level: level, permit: Permit(accounts: accounts, protection: .of("abc")),
+            account: account, at: StoreFixture.start, keyTerm: 1, basis: 9, level: level, permit: Permit(accounts: accounts, resourceFingerprint: .of("abc")),
             command: .createAccount)
         let written = mutation.encode()
         mutation.permit = level < .v0_4 ? nil : Permit(accounts: accounts)

@@ -52,7 +52,7 @@ struct ApplierTests {
         #expect(!visibility.isVisible(nil))
         let woken = Counter()
         let wait = visibility.wait(for: mine) { woken.increment() }
-        #expect(wait == .begun && visibility.isCommitWanted && woken.value == 0)
+        #expect(wait == .registered && visibility.isCommitWanted && woken.value == 0)
         visibility.committed()
         #expect(woken.value == 1 && visibility.isVisible(mine) && visibility.isVisible(nil) && !visibility.isCommitWanted)
         #expect(visibility.visibleIndex == 5)
@@ -75,8 +75,8 @@ struct ApplierTests {
         let mine = try key("mine").resource
         visibility.applied(5, touching: mine)
         let (shown, told) = (Counter(), Counter())
-        #expect(visibility.wait(for: mine) { shown.increment() } == .begun)
-        #expect(visibility.wait(for: mine, { shown.increment() }, onStall: { told.increment() }) == .begun)
+        #expect(visibility.wait(for: mine) { shown.increment() } == .registered)
+        #expect(visibility.wait(for: mine, { shown.increment() }, onStall: { told.increment() }) == .registered)
         visibility.stalled()
         #expect(told.value == 1 && shown.value == 0 && visibility.isCommitWanted)
         #expect(visibility.wait(for: mine, { shown.increment() }, onStall: { told.increment() }) == .stalled)
@@ -84,7 +84,7 @@ struct ApplierTests {
         visibility.committed()
         #expect(told.value == 1 && shown.value == 1)
         visibility.applied(6, touching: mine)
-        #expect(visibility.wait(for: mine, { shown.increment() }, onStall: { told.increment() }) == .begun)
+        #expect(visibility.wait(for: mine, { shown.increment() }, onStall: { told.increment() }) == .registered)
         visibility.committed()
         #expect(told.value == 1 && shown.value == 2)
     }

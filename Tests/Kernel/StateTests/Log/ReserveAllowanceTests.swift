@@ -4,7 +4,7 @@ import Testing
 @testable import StateSupport
 
 struct ReserveAllowanceTests {
-    @Test func `many accounts together get no more than the limit, and leave the other kinds theirs`() throws {
+    @Test func `accounts share one limit per kind, and other kinds keep their allowance`() throws {
         var allowance = ReserveAllowance()
         let entry = (64 << 10) - ReserveAllowance.overheadByteCount
         var taken: [Int] = []
@@ -13,7 +13,7 @@ struct ReserveAllowanceTests {
             taken.append((0..<100).count { _ in allowance.take(entryByteCount: entry, for: .policy, of: account) })
         }
         #expect(taken == [32, 32, 32, 32, 0, 0])
-        let isKeyEnded = allowance.take(entryByteCount: entry, for: .credential, of: StoreFixture.account)
-        #expect(isKeyEnded)
+        let isCredentialAllowed = allowance.take(entryByteCount: entry, for: .credential, of: StoreFixture.account)
+        #expect(isCredentialAllowed)
     }
 }

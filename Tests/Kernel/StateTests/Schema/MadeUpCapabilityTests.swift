@@ -17,11 +17,11 @@ extension SweptTable {
 }
 
 extension TableDescription {
-    /// Number of a locker -> its wrapped key, sealed.
+    /// Maps a locker number to its wrapped key. Rows are sealed.
     fileprivate static let lockers = TableDescription(
-        "lockers", place: 200,
+        "lockers", snapshotOrder: 200,
         sweep: .sealed(.lockers) { wrapped, _, step in
-            guard step.isOld(wrapped.span.bytes) else { return wrapped }
+            guard step.isWrappedUnderOldTerm(wrapped.span.bytes) else { return wrapped }
             return try step.store.keyring.rewrapCredential(wrapped, accessKeyID: "locker", account: "", term: step.keyTerm)
         }, verify: nil)
 }
@@ -52,11 +52,11 @@ private struct FillLocker: StateCommand {
     var level: FeatureLevel { .newest }
     func effects(in schema: Schema) -> CommandEffects { .none }
     var revocation: Revocation? { nil }
-    var claimsPresent: Bool { true }
+    var requiresConfirmedTime: Bool { true }
     func wrappedKeys(of account: AccountID) -> [WrappedKey] { WrappedKey.all([wrappedKey], in: .lockers, key: [number]) }
-    func protection(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
-    func noteActs(of outcome: Outcome, in transition: inout Transition) {}
-    func record(_ outcome: Outcome, in fields: inout AuditFields) {}
+    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+    func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
+    func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 
     func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         let (table, key) = (transition.tables[.lockers], [number])
@@ -75,12 +75,12 @@ extension FillLocker {
 
 // MARK: Tests
 
-@Suite("The kernel runs a capability that it has never heard of", .timeLimit(.minutes(5)))
+@Suite("The kernel runs a capability that is not built in", .timeLimit(.minutes(5)))
 struct MadeUpCapabilityTests {
     private static let schema = Schema([StateDescription(commands: [FillLocker.self], refusals: [LockerTaken.self], tables: [.lockers])])
 
     private let keyring = Keyring.forTesting()
-    /// Of a proposer that has heard of no rotation.
+    /// The keyring of a proposer that has not seen any key rotation.
     private let oldKeys: Keyring
     private let fixture: StoreFixture
     private let directory: SnapshotDirectory
@@ -104,7 +104,7 @@ struct MadeUpCapabilityTests {
         return secret.revealed
     }
 
-    @Test("its command goes through the log's encoding and is applied; its refusal is remembered")
+    @Test("its command round-trips and is applied, and its refusal is remembered")
     func apply() throws {
         let mutation = Mutation(account: StoreFixture.account, at: fixture.now, keyTerm: 1, command: fill(1, with: "one"))
         let bytes = mutation.encode()
@@ -120,7 +120,7 @@ struct MadeUpCapabilityTests {
         #expect(try locker(1, in: fixture.store) == "one")
     }
 
-    @Test("its table is in snapshots, which a program without the capability refuses")
+    @Test("its table is included in snapshots, which a program without the capability refuses")
     func snapshot() throws {
         try fixture.apply(fill(1, with: "one"))
         let written = try fixture.store.writeSnapshot(to: directory.image, attachment: [])
@@ -136,14 +136,14 @@ struct MadeUpCapabilityTests {
         }
     }
 
-    @Test("its keys come under new keys of the cluster, also one that arrives behind the sweep")
+    @Test("key rotation rewraps its keys, including one written after the sweep has passed")
     func rekeying() throws {
         let keyFile = directory.path + "/keyring"
         try fixture.createClusterWithSealedKey()
         try fixture.apply(fill(1, with: "early"))
         try fixture.rekey(keyFile: keyFile) { $0.phase == .rewrapping && $0.sweep == nil }
         #expect(try fixture.apply(fill(2, with: "late")) == .done)
-        #expect(try fixture.store.rekeying().sweep == SweepPlace(table: .lockers, key: [2]))
+        #expect(try fixture.store.rekeying().sweep == SweepCursor(table: .lockers, key: [2]))
         try fixture.rekey(keyFile: keyFile) { $0.phase == .idle }
         #expect(keyring.terms == 2...2)
         #expect(try [locker(1, in: fixture.store), locker(2, in: fixture.store)] == ["early", "late"])

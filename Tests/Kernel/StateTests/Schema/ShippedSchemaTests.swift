@@ -12,8 +12,9 @@ import Testing
 @testable import State
 @testable import StateSupport
 
-/// Logs, states and snapshots on disk hold these numbers. A release adds some, and changes none. ``GoldenTests`` has the bytes of single cases.
-@Suite("The numbers of the shipped schema")
+/// Logs, states and snapshots on disk contain these numbers. A release may add numbers but never changes one.
+/// ``GoldenTests`` checks the encodings of individual cases.
+@Suite("Stable numbers of the shipped schema")
 struct ShippedSchemaTests {
     private let schema = Schema.shipped
 
@@ -23,7 +24,7 @@ struct ShippedSchemaTests {
         #expect((0...0xFFFF).filter(decoders.has) == families.flatMap { $0.tags }.sorted())
     }
 
-    @Test("tags of commands")
+    @Test("command tags are fixed")
     func commands() {
         expect(
             [
@@ -36,14 +37,14 @@ struct ShippedSchemaTests {
             ], in: schema.commandDecoders)
     }
 
-    @Test("tags of answers")
+    @Test("answer tags are fixed")
     func answers() {
         expect([(SecretAnswer.self, [1, 2, 3]), (RegionAnswer.self, [20, 21]), (ParameterAnswer.self, [40])], in: schema.answerDecoders)
         #expect(Outcome.ownTags == [4, 5, 6])
         #expect([Outcome.session(1, history: 2), .deliveries([])].map { $0.encode()[1] } == [20, 21])
     }
 
-    @Test("tags of refusals")
+    @Test("refusal tags are fixed")
     func refusals() {
         let cluster = 21 << 8
         expect(
@@ -57,7 +58,7 @@ struct ShippedSchemaTests {
         #expect(ClusterFailure.tags == Array(1...15))
     }
 
-    @Test("the order of tables in snapshots")
+    @Test("the order of tables in snapshots is fixed")
     func tables() throws {
         let names = [
             "secrets", "values", "policies", "listing", "deletions", "accounts", "accessKeys", "nodes", "joinTokens", "cluster", "proposals",
@@ -69,7 +70,7 @@ struct ShippedSchemaTests {
         #expect(try StoreFixture().store.tables.all.map(\.name) == names)
     }
 
-    @Test("the numbers of tables in the sweep")
+    @Test("the sweep's table numbers are fixed")
     func sweep() {
         let names = [
             "regions", "identities", "accessKeys", "keyMaterial", "keys", "accounts", "cluster", "nodes", "joinTokens", "functions", "code",
@@ -80,15 +81,15 @@ struct ShippedSchemaTests {
         #expect(schema.sweeps.map(\.rule.number.rawValue) == Array(0...23))
     }
 
-    @Test("the sweep ends where release 0.8.0 ends it, until every node knows the later tables")
+    @Test("the sweep stops at the last table of release 0.8.0 until every node supports later tables")
     func sweepAmongOlderNodes() {
-        let values = SweepPlace(table: SweptTable(rawValue: 18))
+        let values = SweepCursor(table: SweptTable(rawValue: 18))
         #expect(values.nextTable(in: schema, at: .v0_8) == nil)
         #expect(values.nextTable(in: schema, at: .v0_9)?.table == .signIn)
     }
 
-    @Test("the order of a secret's followers, which feeds the state hash")
+    @Test("the order of secret observers is fixed, since it affects the state hash")
     func followers() throws {
-        #expect(try StoreFixture().store.secretFollowers.map { "\(type(of: $0))" } == ["RotationFollower", "ReplicasFollower"])
+        #expect(try StoreFixture().store.secretObservers.map { "\(type(of: $0))" } == ["RotationFollower", "ReplicasFollower"])
     }
 }

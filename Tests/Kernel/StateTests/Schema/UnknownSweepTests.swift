@@ -5,7 +5,7 @@ import Testing
 @testable import StateSupport
 
 @Suite struct UnknownSweepTests {
-    @Test("a step of the sweep decodes only for a table of the schema")
+    @Test("a sweep step decodes only for a table in the schema")
     func decoding() {
         for number in UInt8.min...UInt8.max {
             let table = SweptTable(rawValue: number)

@@ -120,7 +120,7 @@ struct SnapshotRoundTripTests {
     func attachment() throws {
         let source = try StoreFixture.rich(keyring: keyring)
         try source.passMembership([9], at: source.index + 5, term: 2)
-        let long = [UInt8](repeating: 3, count: Limits.snapshotAttachmentBytesMax)
+        let long = [UInt8](repeating: 3, count: StateLimits.snapshotAttachmentBytesMax)
         let summary = try source.store.writeSnapshot(to: directory.image) { origin in
             #expect(origin.position.appliedIndex == source.index + 5 && origin.position.appliedTerm == 2)
             #expect(origin.membership?.encoded == [9] && origin.membership?.index == source.index + 5)

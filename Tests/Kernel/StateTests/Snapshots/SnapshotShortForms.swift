@@ -3,10 +3,10 @@ import Keyring
 @testable import State
 @testable import StateSupport
 
-// Short forms with the shipped schema.
+// Convenience overloads that use the shipped schema.
 
 extension SnapshotFile {
-    /// Reads header and attachment, which are authentic; nothing is known about the rest of the file.
+    /// Reads and authenticates the header and attachment. The rest of the file is not verified.
     static func readHead(_ path: String, keyring: Keyring) throws(SnapshotError) -> SnapshotHead {
         try SnapshotReader(path: path, keyring: keyring).head
     }

@@ -4,14 +4,14 @@ import Testing
 @testable import State
 @testable import StateSupport
 
-@Suite("From release 0.2 on, an image names its tables")
+@Suite("Snapshots name their tables from release 0.2 on")
 struct SnapshotTablesTests {
     let keyring = Keyring.forTesting()
     let directory: SnapshotDirectory
 
     init() throws { directory = try SnapshotDirectory() }
 
-    @Test("those that have rows; it installs in a state of either level")
+    @Test("a snapshot names its non-empty tables and installs at either level")
     func roundTrip() throws {
         let source = try StoreFixture.rich(keyring: keyring, layout: .v0_1, largeValues: 9)
         try source.passMembership([1], level: .v0_2, at: source.index + 1, term: 1)
@@ -25,7 +25,7 @@ struct SnapshotTablesTests {
             #expect(try target.store.install(snapshot: directory.image) == written)
             #expect(try target.dump() == source.dump())
         }
-        // And back.
+        // A snapshot in the older format installs again afterwards.
         let older = try StoreFixture.rich(keyring: keyring, seed: 3)
         try older.store.writeSnapshot(to: directory.image, attachment: [])
         try old.store.install(snapshot: directory.image)
@@ -34,7 +34,7 @@ struct SnapshotTablesTests {
 
     private typealias Row = (table: Int, key: [UInt8], value: [UInt8])
 
-    /// Seals an image of any tables; a row of `meta` for each line that says what the state is.
+    /// Writes a sealed snapshot with the given tables and rows, plus the `meta` rows that identify the state.
     private func image(_ tables: [String], _ rows: [Row] = []) throws -> [UInt8] {
         let position = MachinePosition.initial.snapshotPosition
         let writer = try SnapshotWriter(
@@ -50,7 +50,7 @@ struct SnapshotTablesTests {
         return try content(of: directory.image)
     }
 
-    @Test("rows find their table by its name, whatever the order")
+    @Test("rows are matched to tables by name, in any order")
     func order() throws {
         let file = try directory.file(try image(["values", "meta", "accounts"], [(0, [1], [2]), (2, [3], [4])]))
         let target = try StoreFixture(keyring: keyring)
@@ -60,7 +60,7 @@ struct SnapshotTablesTests {
         #expect(rows == [StateRow(table: "values", key: [1], value: [2]), StateRow(table: "accounts", key: [3], value: [4])])
     }
 
-    @Test("a table that this program does not have, or twice, is refused")
+    @Test("an unknown or duplicate table is refused")
     func names() throws {
         for (tables, what) in [(["meta", "other"], "it has a table 'other', which does not exist"), (["meta", "meta"], "it names a table twice")] {
             let file = try directory.file(try image(tables))

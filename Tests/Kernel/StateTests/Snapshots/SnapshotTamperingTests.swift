@@ -256,7 +256,7 @@ struct SnapshotTamperingTests {
         #expect(try refusal(image(frames: [[], rows, trailer.encode() + [0]]), target) == other)
         #expect(try refusal(image(frames: [[], rows, []]), target) == other)
         #expect(try refusal(image(frames: [[]]), target) == .contradictory("it does not begin with an attachment"))
-        let long = [UInt8](repeating: 0, count: Limits.snapshotAttachmentBytesMax + 1)
+        let long = [UInt8](repeating: 0, count: StateLimits.snapshotAttachmentBytesMax + 1)
         #expect(try refusal(image(frames: [long, rows, trailer.encode()]), target) == .contradictory("it does not begin with an attachment"))
         let cut = SnapshotError.contradictory("a frame ends within a row")
         #expect(try refusal(image(frames: [[], rows.dropLast(), trailer.encode()]), target) == cut)

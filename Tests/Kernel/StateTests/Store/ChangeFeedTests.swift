@@ -5,10 +5,10 @@ import Testing
 @testable import StateSupport
 
 struct ChangeFeedTests {
-    private final class Heard: Sendable {
-        let news = Mutex<[ChangeFeed.News]>([])
+    private final class ReceivedNotices: Sendable {
+        let notices = Mutex<[ChangeFeed.ChangeNotice]>([])
 
-        var indexes: [UInt64] { news.withLock { $0.map(\.index) } }
+        var indexes: [UInt64] { notices.withLock { $0.map(\.index) } }
     }
 
     private let feed = ChangeFeed()
@@ -19,61 +19,61 @@ struct ChangeFeedTests {
         ResourceFilter(names: names.map { key($0) }, prefixes: prefixes.map { key($0) })
     }
 
-    private func wait(for filter: ResourceFilter) throws -> (subscription: ChangeFeed.Subscription, heard: Heard) {
-        let (subscription, heard) = (feed.subscribe(to: filter, appliedIndex: 0), Heard())
-        #expect(feed.wait(subscription, after: 0) { news in heard.news.withLock { $0.append(news) } } == nil)
+    private func wait(for filter: ResourceFilter) throws -> (subscription: ChangeFeed.Subscription, heard: ReceivedNotices) {
+        let (subscription, heard) = (feed.subscribe(to: filter, appliedIndex: 0), ReceivedNotices())
+        #expect(feed.wait(subscription, after: 0) { news in heard.notices.withLock { $0.append(news) } } == nil)
         return (subscription, heard)
     }
 
-    @Test func `a change wakes the watchers of its name and its prefixes once, and no others`() throws {
+    @Test func `a change wakes only the watchers of its name and prefixes, once each`() throws {
         let named = try [filter(names: ["a/b"]), filter(prefixes: ["a/"]), filter(prefixes: ["a/b", ""])].map(wait)
         let others = try [filter(names: ["a/", "a/bc"]), filter(prefixes: ["a/bc", "b", "A"])].map(wait)
-        feed.note(key("a/b", StoreFixture.otherAccount), at: 4)
-        feed.note(key("a/b"), at: 5)
-        feed.note(key("a/b"), at: 6)
+        feed.recordChange(key("a/b", StoreFixture.otherAccount), at: 4)
+        feed.recordChange(key("a/b"), at: 5)
+        feed.recordChange(key("a/b"), at: 6)
         #expect(named.map(\.heard.indexes) == [[5], [5], [5]] && others.map(\.heard.indexes) == [[], []])
         #expect((named + others).map { feed.stopWaiting($0.subscription) } == [false, false, false, true, true])
     }
 
-    @Test func `a watcher that ends leaves the others of its prefix`() throws {
+    @Test func `ending a watcher keeps the others with the same prefix`() throws {
         let watchers = try [filter(prefixes: ["a/"]), filter(prefixes: ["a/"]), filter(prefixes: ["b/"])].map(wait)
-        for index in [0, 2] { feed.end(watchers[index].subscription) }
-        feed.note(key("a/b"), at: 1)
+        for index in [0, 2] { feed.unsubscribe(watchers[index].subscription) }
+        feed.recordChange(key("a/b"), at: 1)
         #expect(watchers.map(\.heard.indexes) == [[], [1], []])
     }
 
-    @Test func `a change between a look and the wait is not missed`() throws {
-        feed.note(key("a"), at: 7)
+    @Test func `a change between a read and the wait is not missed`() throws {
+        feed.recordChange(key("a"), at: 7)
         let subscription = feed.subscribe(to: filter(names: ["a"]), appliedIndex: 6)
-        #expect(feed.wait(subscription, after: 6) { _ in } == ChangeFeed.News(quietThrough: 6, index: 7), "from before the subscription")
-        feed.note(key("b"), at: 8)
-        feed.note(key("a"), at: 9)
-        #expect(feed.wait(subscription, after: 7) { _ in } == ChangeFeed.News(quietThrough: 8, index: 9))
+        #expect(feed.wait(subscription, after: 6) { _ in } == ChangeFeed.ChangeNotice(unchangedThrough: 6, index: 7), "from before the subscription")
+        feed.recordChange(key("b"), at: 8)
+        feed.recordChange(key("a"), at: 9)
+        #expect(feed.wait(subscription, after: 7) { _ in } == ChangeFeed.ChangeNotice(unchangedThrough: 8, index: 9))
         #expect(feed.wait(subscription, after: 9) { _ in } == nil)
     }
 
-    @Test func `the feed says what it does not remember`() throws {
+    @Test func `the feed returns nil for changes that it no longer retains`() throws {
         let all = filter(prefixes: [""])
         #expect(feed.changed(all, after: 0) == nil, "without a watcher")
         let subscription = feed.subscribe(to: all, appliedIndex: 0)
         let (half, last) = (UInt64(ChangeFeed.changesMin), UInt64(2 * ChangeFeed.changesMin + 1))
-        for index in 1...last { feed.note(key("s\(index)"), at: index) }
+        for index in 1...last { feed.recordChange(key("s\(index)"), at: index) }
         #expect(feed.changed(all, after: half - 1) == nil && feed.changed(all, after: half)?.count == Int(last - half))
-        feed.end(subscription)
+        feed.unsubscribe(subscription)
         for _ in 1..<ChangeFeed.idleTicksMax { feed.tick() }
         #expect(feed.changed(all, after: last - 1) == [key("s\(last)")])
         feed.tick()
         #expect(feed.changed(all, after: last) == nil)
     }
 
-    @Test func `an image wakes everybody, and promises nothing about the entries that it covers`() throws {
+    @Test func `a snapshot wakes all watchers and leaves the changes that it covers unknown`() throws {
         let watcher = try wait(for: filter(names: ["a"]))
-        feed.noteAll(at: 100)
-        #expect(watcher.heard.news.withLock { $0 } == [ChangeFeed.News(quietThrough: 0, index: 100)])
+        feed.invalidateAll(at: 100)
+        #expect(watcher.heard.notices.withLock { $0 } == [ChangeFeed.ChangeNotice(unchangedThrough: 0, index: 100)])
         #expect(feed.changed(filter(names: ["a"]), after: 99) == nil)
     }
 
-    @Test func `a name that is repeated takes the memory of one`() {
+    @Test func `a repeated name is stored once`() {
         let repeated = filter(names: Array(repeating: "a", count: 1_000))
         #expect(repeated.names.capacity < 8 && repeated.byteCount == filter(names: ["a"]).byteCount)
     }

@@ -8,16 +8,16 @@ struct ChangedRowsTests {
 
     private func note(_ number: UInt64, at index: UInt64) {
         let key = StateKeys.number(number)
-        rows.note(key.span.bytes, at: index)
+        rows.recordChange(key.span.bytes, at: index)
     }
 
-    @Test func `a change that is not committed yet is named until it is`() {
+    @Test func `a changed row is reported until its change is committed`() {
         #expect(rows.take(through: 0) == nil)
         note(1, at: 5)
         #expect([4, 5, 5].map { rows.take(through: $0)?.count } == [1, 1, 0])
     }
 
-    @Test func `all rows are read until the changes from before the first look are committed`() {
+    @Test func `all rows are read until changes from before the first read are committed`() {
         note(1, at: 5)
         #expect([4, 5, 5].map { rows.take(through: $0)?.count } == [nil, nil, 0])
     }

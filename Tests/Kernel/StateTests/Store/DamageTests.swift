@@ -8,20 +8,21 @@ import Testing
 @testable import State
 @testable import StateSupport
 
-@Suite("A damaged state file is found before it is read", .timeLimit(.minutes(20)))
+@Suite("A damaged state file is detected before it is read", .timeLimit(.minutes(20)))
 struct DamageTests {
     private static let pageByteCount = Int(getpagesize())
 
     private let directory: SnapshotDirectory
     private let keyring = Keyring.forTesting()
-    /// The file and its rows after each of some commits, oldest first.
+    /// The file's bytes and its rows after each commit, oldest first.
     private var files: [[UInt8]] = []
     private var contents: [[StateRow]] = []
 
     private var data: DataDirectory { DataDirectory(path: directory.path) }
     private var file: URL { URL(fileURLWithPath: data.stateDirectory + "/data.mdb") }
 
-    /// Every table has rows, some have inner pages, and some values have pages of their own.
+    /// Builds a state in which every table has rows, some tables have branch pages, and some values have overflow
+    /// pages.
     init() throws {
         directory = try SnapshotDirectory()
         let store = try open()
@@ -53,7 +54,7 @@ struct DamageTests {
                 ? Int.random(in: 0..<2, using: &random) : .random(in: 0..<bytes.count / size, using: &random))
         func flip(_ offset: Int) { bytes[start + offset] ^= 1 << UInt8.random(in: 0..<8, using: &random) }
         switch Int.random(in: 0..<7, using: &random) {
-        // The header and the offsets of the rows; then the rows, which lie at the end; then anywhere.
+        // The first cases hit the page header and row offsets, then the rows at the end of the page, then any byte.
         case 0: flip(.random(in: 0..<24, using: &random))
         case 1: flip(.random(in: 0..<152, using: &random))
         case 2: flip(size - .random(in: 1...200, using: &random))
@@ -67,7 +68,7 @@ struct DamageTests {
         return bytes
     }
 
-    @Test("or it was harmless: the rows are right, and stay so under writes")
+    @Test("random damage is detected, or the rows are intact and stay so after writes")
     func randomDamage() throws {
         var foundCount = 0
         let count: UInt64 = isLongRun ? 5_000 : 100
@@ -79,7 +80,7 @@ struct DamageTests {
                 foundCount += 1
                 continue
             }
-            // A crash may lose the last commit too, and the log brings it back.
+            // Losing the last commit is acceptable: a crash can lose it too, and the log replays it.
             var rows = try store.dump()
             #expect(contents.suffix(2).contains(rows), "seed \(seed)")
             let added = StateRow(table: "secrets", key: [0xFF], value: [UInt8](repeating: 1, count: 9_000))
@@ -93,7 +94,7 @@ struct DamageTests {
         #expect(foundCount > count / 4)
     }
 
-    @Test("no image is made of it")
+    @Test("no snapshot is written from a damaged state")
     func snapshot() throws {
         let store = try open()
         let row = try #require(contents.last?.first { $0.table == "listing" && $0.key.count > 20 })
@@ -106,7 +107,7 @@ struct DamageTests {
         #expect(!FileManager.default.fileExists(atPath: directory.image))
     }
 
-    @Test("at the newest level, checksums that are lost are damage, and are not made anew")
+    @Test("at the newest level, missing checksums count as damage and are not rebuilt")
     func lostChecksums() throws {
         do {
             let environment = try Environment(Environment.Configuration(path: data.stateDirectory))
@@ -116,7 +117,7 @@ struct DamageTests {
         #expect(throws: StateDamage(cause: "its checksums are missing or outdated")) { try open() }
     }
 
-    @Test("versions are compared by their numbers")
+    @Test("versions are compared numerically")
     func versions() {
         #expect(FeatureLevel.v0_9.isKnown(to: "0.10.0") && !FeatureLevel.v0_10.isKnown(to: "0.9.0"))
     }

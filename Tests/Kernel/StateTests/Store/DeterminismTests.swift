@@ -142,7 +142,7 @@ struct DeterminismTests {
         #expect(!records.isEmpty)
         var listing: Set<[UInt8]> = []
         for record in records {
-            for order in SecretOrder.allCases { listing.insert(ListKey.key(record, at: SecretPlace(record), order: order).array + [0] + ListKey.value(record).array) }
+            for order in SecretOrder.allCases { listing.insert(ListKey.key(record, at: SecretSortKeys(record), order: order).array + [0] + ListKey.value(record).array) }
             let labels = record.versions.flatMap(\.labels)
             #expect(Set(labels).count == labels.count, "a label is on one version")
             #expect(record.versions.isEmpty || labels.contains(.current), "a secret with a value has AWSCURRENT")
@@ -177,10 +177,10 @@ struct DeterminismTests {
         #expect(try apply(other(0), at: 1) == .done)
         #expect(try apply(repeated, at: 2) == .done)
         // Positions without a mutation (as Raft has them) count as well. This one forgets the first entry only.
-        #expect(try apply(other(1), at: Limits.proposalsRemembered + 1) == .done)
-        #expect(try apply(repeated, at: Limits.proposalsRemembered + 2) == .done, "remembered")
-        #expect(try apply(other(2), at: Limits.proposalsRemembered + 3) == .done)
-        #expect(try apply(repeated, at: Limits.proposalsRemembered + 4) == .failed(.accountAlreadyExists), "forgotten, and executed again")
+        #expect(try apply(other(1), at: StateLimits.proposalsRemembered + 1) == .done)
+        #expect(try apply(repeated, at: StateLimits.proposalsRemembered + 2) == .done, "remembered")
+        #expect(try apply(other(2), at: StateLimits.proposalsRemembered + 3) == .done)
+        #expect(try apply(repeated, at: StateLimits.proposalsRemembered + 4) == .failed(.accountAlreadyExists), "forgotten, and executed again")
         #expect(try fixture.rowCount("proposals") == 3)
         #expect(try fixture.rowCount("proposalOrder") == 3)
     }
@@ -194,9 +194,9 @@ struct DeterminismTests {
             _ = try fixture.store.environment.write { txn in try fixture.store.apply(mutation, at: index, in: &txn) }
         }
         for number in 1...100 as ClosedRange<UInt64> { try apply(number, at: number) }
-        try apply(101, at: Limits.proposalsRemembered + 63)
+        try apply(101, at: StateLimits.proposalsRemembered + 63)
         #expect(try fixture.rowCount("proposals") == 101)
-        try apply(102, at: Limits.proposalsRemembered + 64)
+        try apply(102, at: StateLimits.proposalsRemembered + 64)
         #expect(try fixture.rowCount("proposals") == 102 - 64 && fixture.rowCount("proposalOrder") == 102 - 64)
     }
 

@@ -11,11 +11,11 @@ import Testing
 @testable import State
 @testable import StateSupport
 
-@Suite("The state comes to a new layout")
+@Suite("State migration")
 struct MigrationTests {
     let keyring = Keyring.forTesting()
 
-    /// Made up: the text of a policy gets a mark before it.
+    /// Returns a test migration that prepends `mark` to each policy that starts with `old`.
     private static func marking(_ mark: String, over old: String) -> Migration {
         Migration(level: .v0_2, table: "policies") { key, transition, txn in
             guard let text = try transition.store.open(transition.tables.policies, key: key.span.bytes, in: txn), text.starts(with: old.utf8) else {
@@ -31,14 +31,14 @@ struct MigrationTests {
         try StoreFixture(keyring: keyring, layout: .v0_1, migrations: migrations)
     }
 
-    /// A mutation for every node alike.
+    /// Returns a mutation with a fixed ID, so that it is identical on every node.
     private func mutation(_ number: UInt64, _ command: Command) -> Mutation {
         Mutation(
             id: ProposalID(high: 1, low: number), account: StoreFixture.account, at: StoreFixture.start, keyTerm: keyring.currentTerm,
             command: command)
     }
 
-    /// 250 secrets with policies, and the entry that raises the level behind them.
+    /// Applies 250 secrets with policies, followed by the entry that raises the level.
     private func fill(_ fixture: StoreFixture) throws {
         try fixture.apply(
             (0..<250).flatMap { number in
@@ -54,14 +54,14 @@ struct MigrationTests {
         try fixture.store.environment.write { txn in _ = try fixture.store.apply(mutation(index, .migrate), at: index, in: &txn) }
     }
 
-    /// How many policies have these marks.
+    /// Counts the policies that start with `marks`.
     private func marked(_ fixture: StoreFixture, _ marks: String = "1") throws -> Int {
         try fixture.dump().filter { $0.table == "policies" }.count { row in
             try keyring.openRecord(row.value.span.bytes, table: row.table, key: row.key.span.bytes).starts(with: (marks + "{").utf8)
         }
     }
 
-    @Test("some rows with each step, and all nodes alike, whether one crashed or another came by a snapshot in between")
+    @Test("each step migrates a batch, and nodes agree despite a crash or a snapshot install")
     func steps() throws {
         let first = try fixture()
         try fill(first)
@@ -91,7 +91,7 @@ struct MigrationTests {
         #expect(try index == 506 && marked(first) == 250 && !second.store.isMigrating())
         #expect(try first.dump() == second.dump())
         #expect(try first.store.committedStateHash() == second.store.committedStateHash())
-        // One that comes late finds nothing to do.
+        // A step after the migration has finished changes nothing.
         try step(first, at: index)
         #expect(try marked(first) == 250)
     }
@@ -103,12 +103,12 @@ struct MigrationTests {
         let quiet = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         let log = MemoryLog(stateMachine: fixture.store, appliedIndex: 501, logger: quiet) { Issue.record("\($0)") }
         let state = StateHandle(store: fixture.store, log: log, visibility: log.applier, clock: { StoreFixture.start })
-        await Migrator(logger: quiet).proceed(with: state)
+        await Migrator(logger: quiet).proposeNextSteps(with: state)
         log.close()
         #expect(try marked(fixture) == 250 && !fixture.store.isMigrating())
     }
 
-    @Test("one migration after the other")
+    @Test("migrations run in order")
     func order() throws {
         let fixture = try fixture([Self.one, Self.two])
         try fill(fixture)
@@ -120,7 +120,7 @@ struct MigrationTests {
         #expect(try marked(fixture, "21") == 250)
     }
 
-    @Test("the state says its level, which never falls; it has nothing to move where nothing is new")
+    @Test("the level never decreases, and raising it without migrations starts none")
     func level() throws {
         let fixture = try fixture([])
         let level = { try fixture.store.environment.read { txn in try fixture.store.level(in: txn) } }
@@ -131,7 +131,7 @@ struct MigrationTests {
         #expect(try level() == .v0_2 && !fixture.store.isMigrating())
     }
 
-    @Test("a release knows the levels up to its own")
+    @Test("a release supports the levels up to its own")
     func releases() {
         #expect(FeatureLevel.v0_1.isKnown(to: "0.1.0") && !FeatureLevel.v0_2.isKnown(to: "0.1.0") && !FeatureLevel.v0_2.isKnown(to: "0.1.9"))
         #expect(FeatureLevel.v0_2.isKnown(to: "0.2.0") && FeatureLevel.v0_2.isKnown(to: "0.10.0") && FeatureLevel.v0_2.isKnown(to: "1.0.0"))

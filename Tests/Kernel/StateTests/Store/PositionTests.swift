@@ -58,7 +58,7 @@ struct PositionTests {
         let fixture = try state([.membership([1, 2], index: 1, term: 1), .membership([], index: 2, term: 1), .noop(index: 3, term: 2)])
         let kept = try #require(try fixture.store.committedMembership())
         #expect(kept.encoded == [] && kept.index == 2)
-        let large = [UInt8](repeating: 7, count: Limits.membershipBytesMax)
+        let large = [UInt8](repeating: 7, count: StateLimits.membershipBytesMax)
         #expect(try state([.membership(large, index: 1, term: 1)]).store.committedMembership()?.encoded == large)
     }
 

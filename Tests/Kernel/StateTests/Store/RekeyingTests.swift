@@ -16,11 +16,11 @@ import struct Raft.NodeID
 @testable import State
 @testable import StateSupport
 
-/// A state whose keyring has a file, and a leader that waits for nobody.
+/// Tests key rotation on a store with a keyring file. The simulated leader does not wait for other nodes.
 final class RekeyingTests {
     private let path = FileManager.default.temporaryDirectory.appendingPathComponent("keyring-" + Keyring.randomIdentifier()).path
     private let keyring = Keyring.forTesting()
-    /// Of a proposer that has heard of no rotation.
+    /// The keyring of a proposer that has not seen any key rotation.
     private let oldKeys: Keyring
     private let fixture: StoreFixture
     private let account = StoreFixture.account.description
@@ -35,7 +35,7 @@ final class RekeyingTests {
 
     deinit { try? FileManager.default.removeItem(atPath: path) }
 
-    private func creation(_ name: String, encryptedFor other: String? = nil, keyTerm: UInt32 = 1) -> Mutation {
+    private func createMutation(_ name: String, encryptedFor other: String? = nil, keyTerm: UInt32 = 1) -> Mutation {
         let arn = SecretReference.of(other ?? name).arn
         let cipher = ValueCipher(oldKeys) { .newest }
         let version = cipher.newVersion(VersionID("v1"), (.binary, .random(count: 7)), of: arn, at: fixture.now)
@@ -43,7 +43,7 @@ final class RekeyingTests {
         return Mutation(account: StoreFixture.account, at: fixture.now, keyTerm: keyTerm, command: command)
     }
 
-    private func opens(_ name: String) throws -> Bool {
+    private func canDecrypt(_ name: String) throws -> Bool {
         let stored = try fixture.store.value(at: .of(name), VersionSelector()).get()
         return try keyring.decrypt(stored.value, for: stored.version.context).count == 7
     }
@@ -61,31 +61,31 @@ final class RekeyingTests {
         #expect((fixture.store.schema.sweeps.map(\.table.name) + plain).sorted() == fixture.store.tables.all.map(\.name).sorted())
     }
 
-    @Test func anotherNodeComesToTheSameRows() throws {
+    @Test func anotherNodeReachesTheSameRows() throws {
         let names = (0..<250).map { "secret-\($0)" }
-        for name in names { try fixture.apply(creation(name)) }
+        for name in names { try fixture.apply(createMutation(name)) }
         try rotate { $0.phase == .spreading }
         let (exported, adopted) = (keyring.exportForMember(), oldKeys.copy())
-        #expect(throws: KeyringError.notAuthentic) { try Keyring.forTesting().adopt(exported, term: 2, at: self.path) }
-        #expect(throws: KeyringError.notAuthentic) { try adopted.adopt(exported, term: 3, at: self.path) }
-        try adopted.adopt(exported, term: 2, at: path)
+        #expect(throws: KeyringError.notAuthentic) { try Keyring.forTesting().importKeys(exported, term: 2, at: self.path) }
+        #expect(throws: KeyringError.notAuthentic) { try adopted.importKeys(exported, term: 3, at: self.path) }
+        try adopted.importKeys(exported, term: 2, at: path)
         try rotate()
         let other = try StoreFixture(keyring: adopted)
         try other.apply(fixture.log)
         #expect(try other.dump() == fixture.dump())
         #expect(keyring.terms == 2...2)
-        for name in names { #expect(try opens(name)) }
+        for name in names { #expect(try canDecrypt(name)) }
     }
 
-    @Test func aLateValueBringsTheSweepBack() throws {
+    @Test func aLateValueReopensTheSweep() throws {
         try sweepAll()
-        #expect(try fixture.apply(creation("late")).failure == nil)
+        #expect(try fixture.apply(createMutation("late")).failure == nil)
         #expect(try advance() == .failed(.expired))
         try rotate()
-        #expect(try opens("late"))
+        #expect(try canDecrypt("late"))
     }
 
-    @Test func aLateAccessKeyBringsTheSweepBack() throws {
+    @Test func aLateAccessKeyReopensTheSweep() throws {
         try sweepAll()
         let wrapped = Data(oldKeys.wrapCredential(.random(count: 40), accessKeyID: "K", account: account)).base64EncodedString()
         let row = ChangeIdentities.Row(key: [2, 97], content: Array(#"{"accessKeys":[{"id":"K","wrappedSecret":"\#(wrapped)"}]}"#.utf8))
@@ -101,17 +101,17 @@ final class RekeyingTests {
 
     @Test func aValueUnderRetiredKeysIsRefused() throws {
         try rotate { $0.phase == .retiring }
-        #expect(try fixture.apply(creation("late", keyTerm: 2)) == .failed(.accessChanged))
+        #expect(try fixture.apply(createMutation("late", keyTerm: 2)) == .failed(.accessChanged))
         #expect(try fixture.record("late") == nil)
     }
 
-    @Test func anEntryUnderRetiredKeysChangesNothingWithThemOrWithout() throws {
-        let encoded = creation("late", keyTerm: 2).encode()
+    @Test func anEntryUnderRetiredKeysIsIgnoredWhetherOrNotANodeStillHasThem() throws {
+        let encoded = createMutation("late", keyTerm: 2).encode()
         let entry = oldKeys.sealLogEntry(encoded.span.bytes)
         try rotate { $0.phase == .forgetting }
         let slow = try StoreFixture(keyring: keyring.copy())
         try slow.apply(fixture.log)
-        try keyring.forgetKeys(before: 2, at: path)
+        try keyring.destroyKeys(before: 2, at: path)
         let (store, index) = (fixture.store, fixture.index + 1)
         #expect(throws: RetiredEntry.self) { try store.openMutation(entry) }
         let applier = Applier(stateMachine: store, appliedIndex: fixture.index, logger: Logger(label: "test"), fatal: { _ in })
@@ -121,18 +121,18 @@ final class RekeyingTests {
         #expect(try slow.dump() == fixture.dump())
     }
 
-    @Test func whatDoesNotOpenKeepsTheOldKeys() throws {
-        try fixture.apply(creation("damaged", encryptedFor: "other"))
+    @Test func anUndecryptableValueBlocksTheRotation() throws {
+        try fixture.apply(createMutation("damaged", encryptedFor: "other"))
         try rotate { $0.obstacle != nil }
         #expect(try state.obstacle == "a value of \(SecretReference.of("damaged").arn)")
         #expect(try advance() == .failed(.expired))
         try fixture.apply(.deleteSecret(.of("damaged"), .immediately))
-        try fixture.apply(.rekey(.ask))
+        try fixture.apply(.rekey(.request))
         try rotate()
-        #expect(keyring.terms == 3...3, "who asks during a rotation gets another one")
+        #expect(keyring.terms == 3...3, "a request during a rotation causes another rotation")
     }
 
-    @Test func commandsOfAnEarlierMomentAreRefused() throws {
+    @Test func outdatedCommandsAreRefused() throws {
         try rotate { $0.phase == .spreading }
         for command in [RekeyCommand.reserve(term: 2), .sweep(.regions), .advance(from: try state.since - 1, nextNode: NodeID(2))] {
             #expect(try fixture.apply(.rekey(command)) == .failed(.expired))
@@ -146,16 +146,16 @@ final class RekeyingTests {
 
     private func sessionKeys() throws -> SessionKeys { try fixture.store.sessionKeys().keys }
 
-    private func askWithSessionKey(endsSessions: Bool = false) throws { try fixture.apply(.rekey(.askWithSessionKey(endsSessions: endsSessions))) }
+    private func requestSessionKeyRotation(endsSessions: Bool = false) throws { try fixture.apply(.rekey(.requestWithSessionKey(endsSessions: endsSessions))) }
 
-    @Test func aRotationThatNoOperatorAskedForKeepsTheSessionKey() throws {
+    @Test func anAutomaticRotationKeepsTheSessionKey() throws {
         try rotate()
         #expect(try !fixture.dump().contains { $0.key == StateKeys.sessionKeys.array })
     }
 
     @Test func aNewSessionKeyVerifiesBeforeItSigns() throws {
         let first = try sessionKeys().current
-        try askWithSessionKey()
+        try requestSessionKeyRotation()
         try rotate { $0.phase == .rewrapping }
         let during = try sessionKeys()
         let seed = try keyring.sessionSeed(term: 2)
@@ -171,16 +171,16 @@ final class RekeyingTests {
     @Test func aRetiredSessionKeyIsDroppedWhenItsSessionsHaveExpired() throws {
         for (hours, retired) in [(0, [1]), (35, [1, 2]), (2, [2, 3])] as [(Int64, [UInt32])] {
             fixture.now = fixture.now.adding(milliseconds: hours * 3_600_000)
-            try askWithSessionKey()
+            try requestSessionKeyRotation()
             try rotate()
             #expect(try sessionKeys().retired.map(\.key.number) == retired)
         }
     }
 
-    @Test func sessionsEndUnderKeysThatAreYoungerThanTheRequest() throws {
+    @Test func endingSessionsUsesKeysCreatedAfterTheRequest() throws {
         try rotate { $0.phase == .spreading }
-        try askWithSessionKey(endsSessions: true)
-        try askWithSessionKey()
+        try requestSessionKeyRotation(endsSessions: true)
+        try requestSessionKeyRotation()
         try rotate()
         let key = SessionKeys.Key(number: 2, seed: try keyring.sessionSeed(term: 3))
         #expect(try sessionKeys() == SessionKeys(current: key))
@@ -190,15 +190,15 @@ final class RekeyingTests {
         _ = try fixture.createToken("unused")
         try fixture.apply(.region(.createToken(key: .of("pairing"), expiresAt: fixture.now.adding(days: 1))))
         func count() throws -> Int { try fixture.store.joinTokenHashes().count + fixture.store.regionTokenKeys().count }
-        try askWithSessionKey()
+        try requestSessionKeyRotation()
         #expect(try count() == 2)
-        try askWithSessionKey(endsSessions: true)
+        try requestSessionKeyRotation(endsSessions: true)
         #expect(try count() == 0)
     }
 
-    @Test func aCopyFromTheMiddleOfARotationGetsAnotherSessionKey() throws {
+    @Test func aCopyTakenDuringARotationGetsItsOwnSessionKey() throws {
         try fixture.apply(.region(.createToken(key: .of("pairing"), expiresAt: fixture.now.adding(days: 1))))
-        try askWithSessionKey()
+        try requestSessionKeyRotation()
         try rotate { $0.phase == .rewrapping }
         let original = try sessionKeys()
         try fixture.store.separateFromOriginal()
@@ -208,15 +208,15 @@ final class RekeyingTests {
         #expect(try fixture.store.regionTokenKeys().isEmpty)
     }
 
-    @Test func bytesOfSessionKeys() throws {
+    @Test func sessionKeysHaveAFixedEncoding() throws {
         var command: [UInt8] = []
-        command.write(RekeyCommand.askWithSessionKey(endsSessions: true))
-        #expect(command == [5, 1] && Command.rekey(.askWithSessionKey(endsSessions: false)).level == .v0_9)
+        command.write(RekeyCommand.requestWithSessionKey(endsSessions: true))
+        #expect(command == [5, 1] && Command.rekey(.requestWithSessionKey(endsSessions: false)).level == .v0_9)
 
         var keys = SessionKeys(current: .init(number: 2, seed: [20]))
         keys.next = .init(number: 3, seed: [30])
         keys.retired = [.init(key: .init(number: 1, seed: [10]), signedUntil: Timestamp(millisecondsSince1970: 6))]
-        keys.ask(afterTerm: 7, endsSessions: true)
+        keys.requestNewKey(afterTerm: 7, endsSessions: true)
         let parts: [[UInt8]] = [
             [1], [0, 0, 0, 2, 1, 20], [1, 0, 0, 0, 3, 1, 30], [1, 0, 0, 0, 1, 1, 10], [0, 0, 0, 0, 0, 0, 0, 6], [1, 0, 0, 0, 7, 1],
         ]
@@ -225,15 +225,15 @@ final class RekeyingTests {
         #expect(row == Array(parts.joined()) && decoded == keys)
     }
 
-    @Test func bytes() throws {
+    @Test func commandsAndStateHaveAFixedEncoding() throws {
         func long(_ last: UInt8) -> [UInt8] { [0, 0, 0, 0, 0, 0, 0, last] }
         var commands: [UInt8] = []
-        for command in [RekeyCommand.ask, .reserve(term: 7), .sweep(.secrets), .advance(from: 8, nextNode: NodeID(9))] { commands.write(command) }
+        for command in [RekeyCommand.request, .reserve(term: 7), .sweep(.secrets), .advance(from: 8, nextNode: NodeID(9))] { commands.write(command) }
         #expect(commands == Array([[1], [2, 0, 0, 0, 7], [3, 16], [4], long(8), long(9)].joined()))
 
         var state = Rekeying()
-        (state.phase, state.since, state.newestTerm, state.oldestTerm, state.logCut) = (.rewrapping, 9, 3, 2, 5)
-        (state.sweep, state.obstacle) = (SweepPlace(table: .accounts, key: [7], rowCount: 4), "x")
+        (state.phase, state.since, state.newestTerm, state.oldestTerm, state.logCompactionIndex) = (.rewrapping, 9, 3, 2, 5)
+        (state.sweep, state.obstacle) = (SweepCursor(table: .accounts, key: [7], rowCount: 4), "x")
         state.finishedAt = Timestamp(millisecondsSince1970: 6)
         var row: [UInt8] = []
         state.encode(to: &row)

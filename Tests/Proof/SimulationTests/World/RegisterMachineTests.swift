@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct RegisterMachineTests {
     private static let founding = Membership(voters: [NodeID(1), NodeID(2), NodeID(3)], featureLevel: 1)
-    private static let memory = ProposalMemory(span: 3)
+    private static let memory = DeduplicationWindow(span: 3)
 
     private func empty() -> RegisterMachine { RegisterMachine(membership: Self.founding, memory: Self.memory) }
 
@@ -23,7 +23,7 @@ import Testing
         return Entry(id: EntryID(term: Term(1), index: index), body: body)
     }
 
-    /// A machine behind a no-op and these commands, and what came of them.
+    /// Applies a no-op and then `commands`. Returns the machine, the replies, and whether each command was a repeat.
     private func machine(_ commands: [RegisterCommand]) -> (RegisterMachine, [CommandReply], repeated: [Bool]) {
         var machine = empty()
         _ = machine.apply(Entry(id: EntryID(term: Term(1), index: LogIndex(1)), body: .noop), level: 1)
@@ -34,7 +34,7 @@ import Testing
                 case .command(command.id, let reply, let isRepeated)? = machine.apply(
                     entry(command, at: machine.applied.index.next, padding: position), level: 1)
             else {
-                Issue.record("\(command) is applied as another one, or not")
+                Issue.record("\(command) was not applied, or was applied under another ID")
                 continue
             }
             replies.append(reply)
@@ -52,7 +52,7 @@ import Testing
         #expect([0, 5, 6].map(machine.value) == [11, 13, 0])
     }
 
-    @Test("commands are in the log as they were given", arguments: [0, 1, 300])
+    @Test("commands round-trip through their encoding", arguments: [0, 1, 300])
     func encoding(padding: Int) {
         let commands = [command(7, key: 9, basis: 3, .put(1 << 60, token: 2)), command(8, key: 8, .compareAndSet(expected: 1, new: .max))]
         for command in commands { #expect(RegisterCommand(command.encoded(padding: padding), level: 1) == command) }
@@ -78,7 +78,7 @@ import Testing
         #expect(machine.value(of: 0) == 11)
     }
 
-    @Test("a proposal is remembered for a while, and refused after that")
+    @Test("a proposal is remembered for a limited span, then refused")
     func forgetting() {
         let others = (2...5).map { put($0, basis: $0, $0) }
         let (machine, replies, _) = machine([put(1, 10)] + others + [put(1, 10)])
@@ -86,40 +86,40 @@ import Testing
         #expect(machine.executed.map(\.index) == [5, 6, 7])
     }
 
-    // MARK: Images
+    // MARK: Snapshots
 
-    private var some: RegisterMachine { machine([put(1, 10), put(2, key: 3, 20), command(3, key: 1, .compareAndSet(expected: 7, new: 8))]).0 }
+    private var sample: RegisterMachine { machine([put(1, 10), put(2, key: 3, 20), command(3, key: 1, .compareAndSet(expected: 7, new: 8))]).0 }
 
-    @Test func anImageIsTheWholeState() throws {
-        let image = some.image(maker: NodeID(2))
-        #expect(try #require(RegisterMachine(image: image, memory: Self.memory)) == some)
-        #expect(some.executed.count == 3)
-        #expect(some.image(maker: NodeID(3)) != image)
-        #expect(some.image(maker: NodeID(2), leavesOutProposals: true) != image)
+    @Test func aSnapshotRestoresTheWholeState() throws {
+        let image = sample.image(maker: NodeID(2))
+        #expect(try #require(RegisterMachine(image: image, memory: Self.memory)) == sample)
+        #expect(sample.executed.count == 3)
+        #expect(sample.image(maker: NodeID(3)) != image)
+        #expect(sample.image(maker: NodeID(2), leavesOutProposals: true) != image)
     }
 
-    @Test("an image that ends early is no image")
-    func cutImage() {
-        let image = some.image(maker: NodeID(1))
+    @Test("a truncated snapshot is refused")
+    func truncatedSnapshot() {
+        let image = sample.image(maker: NodeID(1))
         for count in 0..<image.count { #expect(RegisterMachine(image: Array(image.prefix(count)), memory: Self.memory) == nil) }
     }
 
     @Test(
-        "replies come out of an image as they went in",
+        "replies round-trip through their snapshot encoding",
         arguments: [.written, .recognized, .expired, .mismatch(0), .mismatch(.max - 3)] as [CommandReply])
     func words(reply: CommandReply) { #expect(CommandReply(word: reply.word) == reply) }
 
     // MARK: The hash
 
-    @Test("the hash tells machines apart that were given different things")
+    @Test("different commands give different hashes")
     func hashes() {
         #expect(machine([put(1, 10)]).0.hash != machine([put(1, 11)]).0.hash)
         #expect(machine([put(1, 10)]).0 == machine([put(1, 10)]).0)
     }
 
-    @Test("the hash tells machines apart that remember different proposals")
+    @Test("different remembered proposals give different hashes")
     func hashOfProposals() throws {
-        var whole = some
+        var whole = sample
         var bare = try #require(RegisterMachine(image: whole.image(maker: NodeID(1), leavesOutProposals: true), memory: Self.memory))
         #expect(bare != whole)
         let next = entry(put(9, basis: 4, 11), at: whole.applied.index.next)
@@ -130,9 +130,9 @@ import Testing
 
     // MARK: Levels and memberships
 
-    @Test("an old program stops at a command that it does not know")
+    @Test("an old program stops at an unknown command")
     func unknownCommand() {
-        var machine = some
+        var machine = sample
         let before = machine
         let next = entry(command(9, basis: 4, .compareAndSet(expected: 10, new: 1)), at: machine.applied.index.next)
         #expect(machine.apply(next, level: 0) == nil)

@@ -2,9 +2,9 @@
 @testable import Crypto
 @testable import Encodings
 
-/// Sessions of every sort, and the tokens of a cluster that makes them.
+/// Example sessions of every kind, and a token issuer for them.
 enum ExampleSessions {
-    /// The second of ``Example/now``.
+    /// ``Example/now`` in seconds.
     static let issuedAt: Int64 = 1_440_938_160
     static let expiresAt = issuedAt + 3_600
     static let user = Principal.User(id: "AIDAEXAMPLEEXAMPLE222", name: "bob", path: "/staff/")
@@ -25,7 +25,7 @@ enum ExampleSessions {
         Session(source, name: name, issuedAt: issuedAt, expiresAt: expiresAt)
     }
 
-    /// A role session with everything that a session can have.
+    /// A role session with every optional field set.
     static let full: Session = {
         var session = ExampleSessions.session(.role(id: "AROAEXAMPLEEXAMPLE222", name: "App"), name: "deploy@example")
         session.policy = #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"*","Resource":"*"}}"#
@@ -40,15 +40,15 @@ enum ExampleSessions {
         return session
     }()
 
-    /// The same, begun with a key.
-    static let ofKey: Session = {
+    /// Like ``full``, but opened with an access key.
+    static let withAccessKey: Session = {
         var session = full
         session.key = .init(id: "AKIAEXAMPLEEXAMPLE22", account: "210987654321")
         return session
     }()
 
     static let all: [Session] = [
-        full, ofKey, session(.role(id: "AROAEXAMPLEEXAMPLE222", name: "App"), name: "s"), session(.root), session(.user(user)),
+        full, withAccessKey, session(.role(id: "AROAEXAMPLEEXAMPLE222", name: "App"), name: "s"), session(.root), session(.user(user)),
         session(.federatedUser(of: user), name: "eve"), session(.federatedUser(of: nil), name: "eve"),
     ]
 }

@@ -2,10 +2,10 @@ import Testing
 
 @testable import Access
 
-/// The sessions of functions, which name the claim that they end with.
+/// Tests sessions of functions, which name the runner's claim and end when that claim ends.
 struct RunnerClaimTests {
-    @Test(arguments: [ExampleSessions.full, ExampleSessions.ofKey])
-    func `a claim stands behind all that a token had before`(_ plain: Session) throws {
+    @Test(arguments: [ExampleSessions.full, ExampleSessions.withAccessKey])
+    func `a claim is encoded after all existing token fields`(_ plain: Session) throws {
         var session = plain
         session.runnerClaim = .init(account: "123456789012", number: 0x0102_0304_0506_0708, nonce: 0x1112_1314_1516_1718)
         var (before, bytes) = ([UInt8](), [UInt8]())

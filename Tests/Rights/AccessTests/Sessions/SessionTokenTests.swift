@@ -9,7 +9,7 @@ struct SessionTokenTests {
     private let tokens = ExampleSessions.tokens()
 
     @Test(arguments: ExampleSessions.all)
-    func `a token says all that its session is`(_ session: Session) throws {
+    func `a token carries the whole session`(_ session: Session) throws {
         let credentials = try tokens.issue(session, in: Example.account, accessKeyID: ExampleSessions.accessKeyID)
         let key = try #require(tokens.open(credentials.sessionToken, of: credentials.accessKeyID))
         #expect(key.principal.session == session && key.principal.account == Example.account)
@@ -18,7 +18,7 @@ struct SessionTokenTests {
         #expect(credentials.expiresAt == session.expiresAt)
     }
 
-    @Test func `callers have the names that AWS gives them`() throws {
+    @Test func `callers get the same ARNs and user IDs as on AWS`() throws {
         func caller(_ session: Session) throws -> [String] {
             let credentials = try tokens.issue(session, in: Example.account, accessKeyID: ExampleSessions.accessKeyID)
             let principal = try #require(tokens.open(credentials.sessionToken, of: credentials.accessKeyID)).principal
@@ -35,18 +35,18 @@ struct SessionTokenTests {
         #expect([user.arn, user.userID] == ["arn:aws-x:iam::123456789012:user/staff/bob", "AIDAEXAMPLEEXAMPLE222"] && user.session == nil)
     }
 
-    @Test func `secrets have AWS's form and do not repeat, whatever the key is called`() throws {
+    @Test func `secrets have AWS's format and are unique, even for the same key ID`() throws {
         let credentials = try (0..<100).map { _ in
             try tokens.issue(ExampleSessions.full, in: Example.account, accessKeyID: ExampleSessions.accessKeyID)
         }
         for made in credentials { #expect(made.secret.count == 40 && AccessKey.isWellFormed(secret: made.secret.bytes)) }
         #expect(Set(credentials.map(\.secret.text)).count == 100 && Set(credentials.map(\.sessionToken)).count == 100)
-        // The last one that was opened is remembered, and no other one is taken for it.
+        // The most recently opened token is cached, and no other token may match that cache entry.
         for made in credentials + credentials { #expect(tokens.open(made.sessionToken, of: made.accessKeyID)?.secret.text == made.secret.text) }
     }
 
-    @Test func `a caller is one object as long as its token is remembered`() throws {
-        let made = try (0...SessionTokens.openedCountMax).map { number in
+    @Test func `a cached token yields the same principal object`() throws {
+        let made = try (0...SessionTokens.cachedCountMax).map { number in
             try tokens.issue(ExampleSessions.session(.root), in: Example.account, accessKeyID: "ASIA\(number)")
         }
         func open(_ number: Int) -> Principal? { tokens.open(made[number].sessionToken, of: made[number].accessKeyID)?.principal }
@@ -56,16 +56,16 @@ struct SessionTokenTests {
         #expect(open(0) !== first && open(0) == first)
     }
 
-    /// Every node of a cluster opens what any other made, also while some run another release.
-    @Test func `a token that was made once opens for ever`() throws {
-        for (token, session) in [(Self.stored.first, ExampleSessions.full), (Self.stored.second, ExampleSessions.ofKey)] {
+    /// Every node must open tokens issued by any other, even when they run different releases.
+    @Test func `tokens in earlier formats still open`() throws {
+        for (token, session) in [(Self.stored.first, ExampleSessions.full), (Self.stored.second, ExampleSessions.withAccessKey)] {
             let key = try #require(tokens.open(token, of: ExampleSessions.accessKeyID))
             #expect(key.principal.session == session && key.principal.account == Example.account)
             #expect(key.secret.text == Self.stored.secret)
         }
     }
 
-    /// By format.
+    /// Recorded tokens, one for each format.
     private static let stored = (
         secret: "R0urCT273paw6BMACVE3KZTdjYOlJb/Ch0K5Sv36",
         first: "AQAAAAeijHzabd8jxRT-NeHLV1IkSmQZ7IT7RN2nO_ClWAPogKE99mTQgbILrZPm6b7aVrNvaM4-19OPNtGKJcbyBWoU4XYzpt0Uos_irbiWkJUhJ7nF4QCC"
@@ -81,9 +81,9 @@ struct SessionTokenTests {
             + "EO9GKjAJUJLdfrdeKVobHwndt3nHnq4q1s9AJ4VpTUR7"
     )
 
-    // MARK: What does not open
+    // MARK: Invalid tokens
 
-    @Test func `no bit of a token can be changed`() throws {
+    @Test func `changing any bit invalidates a token`() throws {
         let credentials = try tokens.issue(ExampleSessions.session(.root), in: Example.account, accessKeyID: ExampleSessions.accessKeyID)
         let bytes = try #require(Base64URL.decode(credentials.sessionToken))
         for i in bytes.indices {
@@ -105,7 +105,7 @@ struct SessionTokenTests {
         }
     }
 
-    @Test func `a token that was cut or has more behind it does not open`() throws {
+    @Test func `a truncated or extended token does not open`() throws {
         let credentials = try tokens.issue(ExampleSessions.session(.root), in: Example.account, accessKeyID: ExampleSessions.accessKeyID)
         for count in 0..<credentials.sessionToken.count {
             if tokens.open(String(credentials.sessionToken.prefix(count)), of: credentials.accessKeyID) != nil { Issue.record("\(count)") }
@@ -114,7 +114,7 @@ struct SessionTokenTests {
         #expect(tokens.open(String(repeating: "A", count: 100_000), of: credentials.accessKeyID) == nil)
     }
 
-    @Test func `a token belongs to one key, one cluster, one region and one master key`() throws {
+    @Test func `a token is bound to its access key, cluster, region and master key`() throws {
         let credentials = try tokens.issue(ExampleSessions.full, in: Example.account, accessKeyID: ExampleSessions.accessKeyID)
         let other = try tokens.issue(ExampleSessions.full, in: Example.account, accessKeyID: "ASIAOTHEROTHEROTHER2")
         func opens(_ tokens: SessionTokens) -> Bool { tokens.open(credentials.sessionToken, of: credentials.accessKeyID) != nil }
@@ -137,7 +137,7 @@ struct SessionTokenTests {
             session.policy = String(repeating: "p", count: byteCount)
             return try tokens.issue(session, in: Example.account, accessKeyID: ExampleSessions.accessKeyID).sessionToken.utf8.count
         }
-        // A session policy may have 2,048 characters, and ten ARNs have room beside it.
+        // A session policy may have 2,048 characters, and ten ARNs still fit beside it.
         session.managedPolicies = (0..<10).map { "arn:aws:iam::123456789012:policy/SomePolicyName\($0)" }
         #expect(try count(2_048) <= 4_096)
         let room = (4_096 - (try count(2_048))) * 3 / 4
@@ -162,7 +162,7 @@ struct SessionTokenTests {
     }
 
     @Test(arguments: ["Z", "Zh", "Zm9", "Zg==", "Zm9v\n", "Zm+v", "Zm/v", "Zm9vY", " Zg", "Z\u{e9}"])
-    func `nothing has two spellings`(encoded: String) { #expect(Base64URL.decode(encoded) == nil) }
+    func `non-canonical base64url is refused`(encoded: String) { #expect(Base64URL.decode(encoded) == nil) }
 }
 
 extension SecretBytes {

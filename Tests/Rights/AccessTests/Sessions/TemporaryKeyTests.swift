@@ -49,7 +49,7 @@ struct TemporaryKeyTests {
         #expect(verifier.verdict(signer.presign(request, parameters: token)).failure == .refused(.repeatedParameter("X-Amz-Security-Token")))
     }
 
-    @Test func `a token that is not that of the key is refused`() throws {
+    @Test func `a token that does not belong to the key is refused`() throws {
         let other = try tokens.issue(ExampleSessions.full, in: Example.account, accessKeyID: "ASIAOTHEROTHEROTHER2")
         #expect(answer(signed(signer, token: other.sessionToken)) == invalid)
         #expect(answer(signed(signer, token: credentials.sessionToken + "A")) == invalid)
@@ -58,14 +58,14 @@ struct TemporaryKeyTests {
         #expect(answer(signed(NaiveSigner(), token: credentials.sessionToken)) == invalid)
     }
 
-    @Test func `an empty token is none, in the header and in the query`() {
+    @Test func `an empty token counts as absent, in the header and in the query`() {
         #expect(answer(signed(NaiveSigner(), token: "")) == [])
         var request = Example.request
         request["X-Amz-Date"] = nil
         #expect(answer(NaiveSigner().presign(request, parameters: "&X-Amz-Security-Token=")) == [])
     }
 
-    @Test func `whoever has a token without its secret learns nothing of it, nor whether its time is over`() {
+    @Test func `a wrong secret reveals nothing about a token, not even its expiry`() {
         var thief = signer
         thief.secret = Example.secret
         #expect(verifier.verdict(signed(thief, token: credentials.sessionToken)).failure == .signatureMismatch)
@@ -78,7 +78,7 @@ struct TemporaryKeyTests {
         #expect(verifier.verdict(request).failure == .refused(.unsignedHeader("x-amz-security-token")))
     }
 
-    @Test func `temporary credentials end at their second`() {
+    @Test func `temporary credentials expire at the exact second`() {
         func answer(secondsLeft: Int64) -> [String] {
             let now = SigningTime(secondsSince1970: ExampleSessions.expiresAt - secondsLeft)
             return self.answer(signed(signer, at: now), now: now.secondsSince1970 * 1000 + 999)
@@ -98,7 +98,7 @@ struct TemporaryKeyTests {
         return signer.sign(request)
     }
 
-    @Test func `a session whose role is gone has an unknown key`() throws {
+    @Test func `a session whose role was deleted is refused as an unknown key`() throws {
         let key = try #require(tokens.open(credentials.sessionToken, of: credentials.accessKeyID))
         let verifier = RequestVerifier(region: "us-east-1", service: "secretsmanager") { _, _ in
             AccessKey(secret: key.secret, of: key.principal, isActive: false, generation: 0)
@@ -106,10 +106,10 @@ struct TemporaryKeyTests {
         #expect(verifier.verdict(signed(signer, token: credentials.sessionToken)).failure == .unknownAccessKey)
     }
 
-    @Test func `a bad token costs what a wrong signature costs`() throws {
+    @Test func `a bad token costs the same work as a wrong signature`() throws {
         let request = signed(signer, token: credentials.sessionToken)
         #expect(verifier.verdict(request).isAccepted)
-        _ = verifier.verdict(signed(signer, token: "x")) // derives the stand-in's key
+        _ = verifier.verdict(signed(signer, token: "x")) // derives the signing key of the dummy access key
         for request in [request, signed(signer, token: "x")] {
             _ = verifier.verdict(request)
             let before = verifier.cache.statistics

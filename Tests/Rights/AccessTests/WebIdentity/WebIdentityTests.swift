@@ -19,8 +19,8 @@ struct WebIdentityTests {
         ("RS256", "one", ProviderKey.rsa), ("RS384", "one", .rsa), ("RS512", "one", .rsa), ("ES256", "two", .p256), ("ES384", "three", .p384),
         ("ES512", "four", .p521),
     ])
-    func `each algorithm is taken with a key of its own sort`(algorithm: String, id: String, key: ProviderKey) throws {
-        for _ in 0..<4 { // numbers of ECDSA signatures are sometimes short
+    func `each algorithm is accepted only with a matching key type`(algorithm: String, id: String, key: ProviderKey) throws {
+        for _ in 0..<4 { // r or s of an ECDSA signature sometimes has leading zeros
             let identity = try verdict { ($0.key, $0.header["alg"], $0.header["kid"]) = (key, "\"\(algorithm)\"", "\"\(id)\"") }.identity
             #expect(identity?.subject == "system:serviceaccount:ns:app" && identity?.audience == "sts.amazonaws.com")
             #expect(identity?.issuer == TokenMaker.issuer)
@@ -31,8 +31,9 @@ struct WebIdentityTests {
         }
     }
 
-    /// RFC 7515, appendices A.2 and A.3. Their claims are no identity, so only the signature is looked at.
-    @Test func `signatures of others are right`() throws {
+    /// Test vectors from RFC 7515, appendices A.2 and A.3. Their claims are not a valid identity, so only the signature
+    /// is checked.
+    @Test func `the RFC 7515 example signatures verify`() throws {
         let claims = "eyJpc3MiOiJqb2UiLA0KICJleHAiOjEzMDA4MTkzODAsDQogImh0dHA6Ly9leGFtcGxlLmNvbS9pc19yb290Ijp0cnVlfQ"
         func bytes(_ text: String) throws -> [UInt8] { try #require(Base64URL.decode(text)) }
         let rsa = try #require(
@@ -58,7 +59,7 @@ struct WebIdentityTests {
         #expect(!ecdsa.accepts([UInt8](repeating: 0, count: 64), of: text, .sha256))
     }
 
-    @Test func `no bit of a token can be changed`() throws {
+    @Test func `changing any bit invalidates a token`() throws {
         var maker = TokenMaker()
         (maker.key, maker.header["alg"], maker.header["kid"]) = (.p256, #""ES256""#, #""two""#)
         let token = maker.token.utf8Array
@@ -74,13 +75,13 @@ struct WebIdentityTests {
         }
     }
 
-    // MARK: Answers
+    // MARK: Error responses
 
     static let invalid = "The web identity token provided could not be validated. See the AssumeRoleWithWebIdentity documentation for requirements."
     private static let otherAudience = "Incorrect token audience"
     private static let notToken = "The ID Token provided is not a valid JWT. (You may see this error if you sent an Access Token)"
 
-    /// Claims, as JSON, with nil for one that is not there.
+    /// Claim values are JSON; nil removes the claim.
     @Test(
         arguments: [
             (["iss": nil], "Missing a required claim: iss"), (["sub": nil], "Missing a required claim: sub"),
@@ -108,7 +109,7 @@ struct WebIdentityTests {
             (["https://aws.amazon.com/tags/principal_tags/Team": "[]"], "principal_tags passed in claim is not in correct format."),
             (["https://aws.amazon.com/source_identity": "1"], invalid),
         ] as [([String: String?], String)])
-    func `wrong claims get AWS's answer`(claims: [String: String?], message: String) throws {
+    func `invalid claims get AWS's error message`(claims: [String: String?], message: String) throws {
         let verdict = try verdict { for (name, value) in claims { $0.claims[name] = value } }
         #expect(verdict == .refused(code: "InvalidIdentityToken", message: message))
     }
@@ -119,7 +120,7 @@ struct WebIdentityTests {
         if case .refused = verdict { Issue.record("\(verdict)") }
     }
 
-    @Test func `what is no signed token gets AWS's answer`() throws {
+    @Test func `a malformed or unsigned token gets AWS's error message`() throws {
         let token = TokenMaker().token
         let parts = token.split(separator: ".").map(String.init)
         let header = Base64URL.encode(#"{"alg":"RS256"}"#.utf8Array)
@@ -146,7 +147,7 @@ struct WebIdentityTests {
     @Test(arguments: ["HS256", "PS256", "EdDSA", "ES256K", "rs256", ""])
     func `other algorithms are refused`(name: String) throws { #expect(try verdict { $0.header["alg"] = "\"\(name)\"" }.message == Self.invalid) }
 
-    @Test func `a token ends five minutes after its time, as AWS counts`() throws {
+    @Test func `time claims allow five minutes of skew, as on AWS`() throws {
         let token = TokenMaker().token
         let expiresAt = TokenMaker.now + 900
         #expect(try WebIdentityVerdict(token, now: expiresAt + 299).identity != nil)
@@ -164,7 +165,7 @@ struct WebIdentityTests {
 
     // MARK: Keys
 
-    @Test func `a token names its key, if there is more than one`() throws {
+    @Test func `a token must name its key if the set has several`() throws {
         #expect(try verdict { $0.header["kid"] = #""five""# }.message == Self.invalid)
         #expect(try verdict { $0.header["kid"] = #""""# }.message == Self.invalid)
         var maker = TokenMaker()
@@ -180,7 +181,7 @@ struct WebIdentityTests {
                 != nil)
     }
 
-    @Test func `a set without a key for signatures is none`() throws {
+    @Test func `a key set without a usable signing key is refused`() throws {
         func error(_ text: String) -> JSONWebKeySetError? { #expect(throws: JSONWebKeySetError.self) { try JSONWebKeySet(text) } }
         func omissionCount(_ text: String) -> Int? {
             guard case .noKey(let omissions)? = error(text) else { return nil }
@@ -197,7 +198,7 @@ struct WebIdentityTests {
         ]
         for members in useless { #expect(omissionCount(TokenMaker.keySet([("one", .rsa)], adding: members)) == 1, "\(members)") }
         #expect(omissionCount(TokenMaker.keySet([("one", ProviderKey(rsaBitCount: 1_024))])) == 1)
-        // A point beside the curve, another curve, and coordinates of another length.
+        // A point that is not on the curve, the wrong curves, and a coordinate of the wrong length.
         for members in [
             ["x": "\"\(Base64URL.encode([UInt8](repeating: 1, count: 32)))\""], ["crv": #""P-384""#], ["crv": #""secp256k1""#], ["y": #""AQ""#],
         ] {
@@ -205,7 +206,7 @@ struct WebIdentityTests {
         }
     }
 
-    @Test func `of a key set its public halves are kept`() throws {
+    @Test func `only the public parts of a key set are kept`() throws {
         let others = ["d": #""secret""#, "x5c": #"["certificate"]"#, "y": #""\"""#, "use": #""sig""#]
         let set = try JSONWebKeySet(TokenMaker.keySet([("two", .rsa), ("one", .rsa)], adding: others))
         #expect(set.keyIDs == ["one", "two"] && !set.text.contains("secret") && !set.text.contains("x5c"))
@@ -214,9 +215,9 @@ struct WebIdentityTests {
         #expect(throws: JSONWebKeySetError.self) { try JSONWebKeySet(TokenMaker.keySet([(#"a\""#, .rsa)])) }
     }
 
-    // MARK: What else a token says
+    // MARK: Other claims
 
-    @Test func `claims for the session are read, nested or flat`() throws {
+    @Test func `session claims are read in nested and flat form`() throws {
         let nested = try verdict {
             $0.claims["https://aws.amazon.com/tags"] = #"{"principal_tags":{"Team":["a"],"Cost":[""]},"transitive_tag_keys":["Team"]}"#
             $0.claims["https://aws.amazon.com/source_identity"] = #""alice""#
@@ -231,7 +232,7 @@ struct WebIdentityTests {
         #expect(flat?.tags == [SessionTag(key: "Team", value: "a")] && flat?.transitiveTagKeys == ["Team"] && flat?.sourceIdentity == nil)
     }
 
-    @Test func `claims of simple types are kept for conditions, by their names in lower case`() throws {
+    @Test func `simple claims are kept for conditions under lowercase names`() throws {
         let claims = try verdict {
             $0.claims.merge(["Ref": #""main""#, "run": "1.50", "safe": "true", "teams": #"["a",2,null]"#, "none": "[]", "pod": #"{"a":"b"}"#]) { $1 }
         }.identity?.claims
@@ -240,7 +241,7 @@ struct WebIdentityTests {
         #expect(try verdict { $0.claims["SUB"] = "{}" }.message == WebIdentityFailure.ambiguousClaims.message)
     }
 
-    @Test func `azp says who has the token, and a subject may be a number`() throws {
+    @Test func `azp selects the audience, and a subject may be a number`() throws {
         let identity = try verdict { ($0.claims["aud"], $0.claims["azp"], $0.claims["sub"]) = (#"["a","b"]"#, #""other""#, "123") }.identity
         #expect(identity?.audience == "other" && identity?.subject == "123")
         #expect(try verdict { $0.claims["aud"] = #"["other"]"# }.identity?.audience == "other")
@@ -251,7 +252,7 @@ struct WebIdentityTests {
         (#"["arn:x"]"#, false),
         ("[]", false), (#""""#, false), ("1", false), (#""arn:*""#, false), (#"["ARN:R"]"#, false), (#""arn:x,arn:r""#, false),
     ])
-    func `a provider may let its user into some roles only`(claim: String?, isAllowed: Bool) throws {
+    func `the roles claim restricts which roles may be assumed`(claim: String?, isAllowed: Bool) throws {
         let identity = try #require(try verdict { $0.claims["https://aws.amazon.com/roles"] = claim }.identity)
         do throws(WebIdentityFailure) {
             try identity.checkIsAllowed(role: "arn:r")
@@ -263,5 +264,5 @@ struct WebIdentityTests {
 }
 
 extension VerifyingKey {
-    fileprivate func accepts(_ signature: [UInt8], of text: [UInt8], _ hash: Hash) -> Bool { accepts(signature, of: text.span.bytes, hash: hash) }
+    fileprivate func accepts(_ signature: [UInt8], of text: [UInt8], _ hash: Hash) -> Bool { isValidSignature(signature, of: text.span.bytes, hash: hash) }
 }

@@ -2,7 +2,7 @@ import IdentityProvider
 
 @testable import Access
 
-/// What came of a token: who, or AWS's answer.
+/// The result of verifying a token: the identity, or AWS's error.
 enum WebIdentityVerdict: Equatable {
     case accepted(WebIdentity)
     case refused(code: String, message: String)

@@ -2,7 +2,7 @@ import Synchronization
 
 @testable import Identities
 
-/// Documents, and an account to which things are added in few words.
+/// Example policy documents and an empty account.
 enum Example {
     static let account = "123456789012"
     static let now: Int64 = 1_700_000_000
@@ -16,7 +16,7 @@ enum Example {
         #"{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":\#(principal),"Action":"sts:AssumeRole"}]}"#
     }
 
-    /// A document of that many characters that count.
+    /// Returns a document with exactly `count` characters that count toward quotas.
     static func document(ofCharacters count: Int) -> String {
         let shell = #"{"Version":"2012-10-17","Statement":[{"Sid":"","Effect":"Allow","Action":"*","Resource":"*"}]}"#
         return shell.replacing(#""Sid":"""#, with: #""Sid":"\#(String(repeating: "a", count: count - shell.utf8.count))""#)
@@ -27,7 +27,7 @@ enum Example {
     static var empty: AccountIdentities { AccountIdentities(account: account, partition: "aws") }
 }
 
-/// Makes ids that are new and the same in every run.
+/// Generates unique IDs that are the same in every run.
 struct IDSource {
     private var count: UInt64 = 0
 
@@ -39,13 +39,13 @@ struct IDSource {
 
     private mutating func bytes(_ length: Int) -> [UInt8] {
         count += 1
-        // The first and the last byte do not reach the id as a whole.
+        // The counter skips the first and last byte, because only some of their bits end up in the ID.
         return (0..<length).map { 1...4 ~= $0 ? UInt8(truncatingIfNeeded: count >> (8 * UInt64($0 - 1))) : 0 }
     }
 }
 
-/// An account and a source of ids, for tests that do not care about ids and times.
-struct Office {
+/// An account with shorthand for creating entities, for tests that do not care about IDs and times.
+struct AccountFixture {
     var iam: AccountIdentities
     private var ids = IDSource()
 
@@ -54,7 +54,7 @@ struct Office {
     }
 
     @discardableResult
-    mutating func user(_ name: String, path: String = "/", boundary: String? = nil, tags: [Tag] = []) throws -> User {
+    mutating func user(_ name: String, path: String = "/", boundary: String? = nil, tags: [IAMTag] = []) throws -> User {
         try iam.createUser(name, path: path, boundary: boundary, tags: tags, id: ids.next(.user), at: Example.now)
     }
 
@@ -66,7 +66,7 @@ struct Office {
     @discardableResult
     mutating func role(
         _ name: String, path: String = "/", trust: String = Example.trustService, description: String? = nil, boundary: String? = nil,
-        tags: [Tag] = []
+        tags: [IAMTag] = []
     ) throws -> Role {
         try iam.createRole(
             name, path: path, trustPolicy: trust, description: description, boundary: boundary, tags: tags, id: ids.next(.role), at: Example.now)
@@ -74,7 +74,7 @@ struct Office {
 
     /// - Returns: The ARN.
     @discardableResult
-    mutating func policy(_ name: String, path: String = "/", _ document: String = Example.allowRead, tags: [Tag] = []) throws -> String {
+    mutating func policy(_ name: String, path: String = "/", _ document: String = Example.allowRead, tags: [IAMTag] = []) throws -> String {
         try iam.createPolicy(name, path: path, document: document, tags: tags, id: ids.next(.policy), at: Example.now).identity.arn
     }
 
@@ -100,7 +100,7 @@ extension IdentityFailure {
 }
 
 extension PageRequest {
-    /// Everything that these tests ever list.
+    /// A page large enough for any list in these tests.
     static var whole: PageRequest { page(of: 1_000) }
 
     static func page(of count: Int, after marker: String? = nil) -> PageRequest {
@@ -108,8 +108,8 @@ extension PageRequest {
     }
 }
 
-/// All elements of a list, and how many came on each page.
-func walk<Element>(by count: Int, _ list: (PageRequest) throws -> Page<Element>) throws -> (all: [Element], counts: [Int]) {
+/// Fetches all pages of a list. Returns the elements and the size of each page.
+func paginate<Element>(by count: Int, _ list: (PageRequest) throws -> Page<Element>) throws -> (all: [Element], counts: [Int]) {
     var (all, counts): ([Element], [Int]) = ([], [])
     var marker: String?
     repeat {
@@ -121,20 +121,20 @@ func walk<Element>(by count: Int, _ list: (PageRequest) throws -> Page<Element>)
     return (all, counts)
 }
 
-/// Accounts that do not change.
-final class Town: OtherAccounts {
+/// A fixed set of other accounts.
+final class FixedOtherAccounts: OtherAccounts {
     let accounts: [AccountIdentities]
-    private let looks = Atomic(0)
+    private let scans = Atomic(0)
 
-    /// How often somebody looked through all of them.
-    var lookCount: Int { looks.load(ordering: .relaxed) }
+    /// The number of calls to `all()`.
+    var scanCount: Int { scans.load(ordering: .relaxed) }
 
     init(accounts: [AccountIdentities]) { self.accounts = accounts }
 
     func identities(of account: String) -> AccountIdentities? { accounts.first { $0.account == account } }
 
     func all() -> [AccountIdentities] {
-        looks.add(1, ordering: .relaxed)
+        scans.add(1, ordering: .relaxed)
         return accounts
     }
 }

@@ -4,11 +4,11 @@
 struct RowStore {
     private(set) var rows: [[UInt8]: [UInt8]] = [:]
 
-    /// Writes down what changed, and tells a follower.
+    /// Stores the pending changes of `iam` and applies them to `follower`.
     mutating func take(from iam: inout AccountIdentities, follower: inout AccountIdentities) throws {
         for (key, content) in iam.takeChanges() {
             rows[key] = content
-            if let content { try follower.load(key: key, content: content) } else { follower.forget(key: key) }
+            if let content { try follower.load(key: key, content: content) } else { follower.unload(key: key) }
         }
     }
 
@@ -20,24 +20,24 @@ struct RowStore {
 }
 
 extension AccountIdentities {
-    /// Every record, in words.
+    /// Every record as text.
     var contents: [String] {
-        func words<Record: IdentityRecord>(_ table: Table<Record>) -> [String] {
+        func describe<Record: IdentityRecord>(_ table: Table<Record>) -> [String] {
             table.all.map { "\(Record.kind) \(String(decoding: RowCoding.encode($0), as: UTF8.self))" }
         }
-        return words(accounts) + words(users) + words(groups) + words(roles) + words(policies) + words(instanceProfiles) + words(openIDProviders)
-            + words(lastUses)
+        return describe(accounts) + describe(users) + describe(groups) + describe(roles) + describe(policies) + describe(instanceProfiles) + describe(openIDProviders)
+            + describe(lastUses)
     }
 
-    /// What is wrong with the indexes: nothing, ever.
-    var flaws: [String] {
-        var (flaws, references): ([String], [Reference: Int]) = ([], [:])
+    /// Inconsistencies in the indexes. Must always be empty.
+    var inconsistencies: [String] {
+        var (flaws, references): ([String], [RecordReference: Int]) = ([], [:])
         func check<Record: IdentityRecord>(_ table: Table<Record>) {
-            var previous: Place?
+            var previous: SortKey?
             for record in table.all {
-                if let previous, previous >= record.place { flaws.append("\(record.place) is out of order") }
-                previous = record.place
-                if table[record.place] != record { flaws.append("\(record.place) is not found") }
+                if let previous, previous >= record.sortKey { flaws.append("\(record.sortKey) is out of order") }
+                previous = record.sortKey
+                if table[record.sortKey] != record { flaws.append("\(record.sortKey) is not found") }
                 for id in record.ids where table[id: id] != record { flaws.append("\(id) is not found") }
                 for reference in record.references { references[reference, default: 0] += 1 }
             }
@@ -58,7 +58,7 @@ extension AccountIdentities {
                 case .membership(let id): groups[id: id] != nil
                 case .profile(let id): roles[id: id] != nil
                 }
-            if !exists { flaws.append("\(reference) leads nowhere") }
+            if !exists { flaws.append("\(reference) is dangling") }
         }
         return flaws
     }

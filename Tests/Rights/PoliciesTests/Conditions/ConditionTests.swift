@@ -2,9 +2,9 @@ import Testing
 
 @testable import Policies
 
-/// Operators and their rules (iam.md section 3).
+/// Condition operators and their rules (iam.md section 3).
 struct ConditionTests {
-    /// Whether a request meets conditions as a policy writes them.
+    /// Returns whether a request with `values` satisfies the `Condition` element `json`.
     static func isMet(_ json: String, _ values: [String: ContextValue]) throws -> Bool {
         let policy = try Policy(Example.document(Example.statement(condition: json)), for: .identity)
         return policy.statements[0].conditions.allSatisfy { $0.isMet(context(values)) }
@@ -16,7 +16,8 @@ struct ConditionTests {
 
     // MARK: Values
 
-    /// Each operator: the policy's values, those of requests that match, and those that do not. Negated ones are tested by the same rows.
+    /// For each operator: the policy's values, request values that match, and request values that do not. The negated
+    /// operators reuse these rows.
     private static let rows: [(name: String, values: String, matching: [ContextValue], others: [ContextValue])] = [
         ("StringEquals", #"["a*c","é"]"#, ["a*c", "é"], ["abc", "A*C", "a*", "", "e\u{301}"]),
         ("StringEqualsIgnoreCase", #"["Straße","x"]"#, ["STRASSE", "strasse", "Straße", "X"], ["Strase", "xx", ""]),
@@ -52,7 +53,7 @@ struct ConditionTests {
     ]
 
     @Test(arguments: rows.indices)
-    func `an operator compares its sort of values`(_ number: Int) throws {
+    func `each operator compares values of its type`(_ number: Int) throws {
         let (name, values, matching, others) = Self.rows[number]
         for value in matching { #expect(try Self.isMet(name, values, value), "\(name) \(values) and \(value)") }
         for value in others { #expect(try !Self.isMet(name, values, value), "\(name) \(values) and \(value)") }
@@ -65,7 +66,7 @@ struct ConditionTests {
     ]
 
     @Test(arguments: rows.indices)
-    func `a negated operator wants none of the values`(_ number: Int) throws {
+    func `a negated operator holds only if no value matches`(_ number: Int) throws {
         let (name, values, matching, others) = Self.rows[number]
         guard let negation = Self.negations[name] else { return }
         for value in matching { #expect(try !Self.isMet(negation, values, value), "\(negation) \(values) and \(value)") }
@@ -73,7 +74,7 @@ struct ConditionTests {
     }
 
     @Test(arguments: ["NumericEquals", "NumericNotEquals", "DateEquals", "DateNotEquals", "DateLessThan", "Bool"])
-    func `a value that cannot be read meets nothing`(_ name: String) throws {
+    func `an unparsable request value satisfies no operator`(_ name: String) throws {
         for value: ContextValue in ["", "x", "0x10", "inf", "2026-13-01", "12 "] {
             #expect(try !Self.isMet(name, name == "Bool" ? #""true""# : "5", value), "\(value)")
         }
@@ -90,14 +91,14 @@ struct ConditionTests {
         "ArnLike", "ArnNotEquals", "ArnNotLike",
     ]
 
-    /// One that the operator can read.
+    /// Returns a value that the operator can parse.
     private static func value(for name: String) -> String {
         name == "Bool"
             ? "true" : name.contains("Ip") ? #""10.0.0.1""# : name.hasPrefix("Arn") ? #""arn:aws:s3:::b""# : name == "BinaryEquals" ? #""QQ==""# : "5"
     }
 
     @Test(arguments: all)
-    func `what an absent key means depends on the operator's name alone`(_ name: String) throws {
+    func `the result for an absent key depends only on the operator`(_ name: String) throws {
         let value = Self.value(for: name)
         #expect(try Self.isMet(name, value, nil) == name.contains("Not"))
         #expect(try Self.isMet(name + "IfExists", value, nil))
@@ -117,24 +118,24 @@ struct ConditionTests {
         ("ForAnyValue:StringNotEquals", ["a", "x"], true), ("ForAnyValue:StringNotEquals", ["a", "b"], false),
         ("forallvalues:stringlikeifexists", ["a"], true),
     ])
-    func `several values want a word on how many must do`(name: String, found: [String], isMet: Bool) throws {
+    func `a multivalued key needs a set operator`(name: String, found: [String], isMet: Bool) throws {
         #expect(try Self.isMet(name, #"["a","b"]"#, .texts(found)) == isMet)
     }
 
-    @Test func `one value under a set operator is a list of one`() throws {
+    @Test func `a set operator treats a single value as a list of one`() throws {
         #expect(try Self.isMet("ForAllValues:StringEquals", #""a""#, "a"))
         #expect(try Self.isMet("ForAnyValue:StringEquals", #""a""#, "a"))
         #expect(try !Self.isMet("ForAllValues:StringEquals", #""a""#, "b"))
     }
 
     @Test(arguments: [(#""true""#, true, false), ("false", false, true), (#"["true","false"]"#, true, true), ("[]", false, false)])
-    func `Null tells whether the key is there`(values: String, whenAbsent: Bool, whenPresent: Bool) throws {
+    func `Null tests whether the key is absent`(values: String, whenAbsent: Bool, whenPresent: Bool) throws {
         #expect(try Self.isMet("Null", values, nil) == whenAbsent)
         #expect(try Self.isMet("Null", values, "") == whenPresent)
         #expect(try Self.isMet("Null", values, []) == whenPresent)
     }
 
-    @Test func `operators and keys are joined by and, values by or`() throws {
+    @Test func `operators and keys are combined with AND, values with OR`() throws {
         let json = #"{"StringEquals":{"aws:a":["1","2"],"aws:b":"3"},"Bool":{"aws:c":"true"}}"#
         #expect(try Self.isMet(json, ["aws:a": "2", "aws:b": "3", "aws:c": "true"]))
         #expect(try !Self.isMet(json, ["aws:a": "2", "aws:b": "4", "aws:c": "true"]))
@@ -142,7 +143,7 @@ struct ConditionTests {
         #expect(try !Self.isMet(json, ["aws:a": "3", "aws:b": "3", "aws:c": "true"]))
     }
 
-    @Test func `the case of keys does not count, nor that of tags' names`() throws {
+    @Test func `condition keys and tag names are case-insensitive`() throws {
         #expect(try Self.isMet(#"{"StringEquals":{"AWS:PRINCIPALTAG/Team":"a"}}"#, ["aws:PrincipalTag/team": "a"]))
         #expect(try Self.isMet(#"{"StringEquals":{"secretsmanager:ResourceTag/Team":"a"}}"#, ["aws:ResourceTag/team": "a"]))
         #expect(try Self.isMet(#"{"StringEquals":{"Aws:UserId":"a"}}"#, ["aws:userid": "a"]))

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Policies
 
-/// Dates and addresses, as they are written.
+/// Parsing of dates and IP addresses.
 struct FormatTests {
     @Test(arguments: [
         ("1970-01-01", 0), ("1970-01-01T00:00Z", 0), ("2000-02-29T23:59:59Z", 951_868_799_000), ("2026-12-23T01:40:00.25Z", 1_797_990_000_250),
@@ -11,7 +11,7 @@ struct FormatTests {
         ("2026-12-23T01:40:00-0100", 1_797_993_600_000),
         ("0", 0), ("-5", -5_000), ("1797990000", 1_797_990_000_000),
     ])
-    func `dates are read`(text: String, milliseconds: Int64) { #expect(PolicyDate.milliseconds(text) == milliseconds) }
+    func `valid dates are parsed`(text: String, milliseconds: Int64) { #expect(PolicyDate.milliseconds(text) == milliseconds) }
 
     @Test(arguments: [
         "", "2026-12", "2026-00-01", "2026-13-01", "2026-02-29", "2100-02-29", "2026-12-32", "2026-12-23T", "2026-12-23T01:40", "2026-12-23T24:00Z",
@@ -19,7 +19,7 @@ struct FormatTests {
         "2026-12-23 01:40:00Z",
         "26-12-23", "99999999999999999999", "2026-12-23Z",
     ])
-    func `what is no date is not read`(_ text: String) { #expect(PolicyDate.milliseconds(text) == nil) }
+    func `invalid dates are refused`(_ text: String) { #expect(PolicyDate.milliseconds(text) == nil) }
 
     @Test(arguments: [
         ("1.2.3.4", "1.2.3.4/32"), ("1.2.3.4/8", "1.0.0.0/8"), ("::ffff:1.2.3.4", "1.2.3.4"), ("::ffff:102:304", "1.2.3.4"),
@@ -28,7 +28,7 @@ struct FormatTests {
         ("2001:DB8::A", "2001:db8:0:0:0:0:0:a"),
         ("64:ff9b::1.2.3.4", "64:ff9b:0:0:0:0:102:304"), ("2001:db8::1/32", "2001:db8::/32"),
     ])
-    func `addresses have one meaning, however they are written`(text: String, other: String) throws {
+    func `different spellings of an address are equal`(text: String, other: String) throws {
         #expect(try #require(Network(text)) == #require(Network(other)))
     }
 
@@ -38,14 +38,14 @@ struct FormatTests {
         ":", ":::", ":1", "1:", "1:2:3:4:5:6:7", "1:2:3:4:5:6:7:8:9", "1::2::3", "1:2:3:4::5:6:7:8", "12345::", "g::", "::1.2.3", "1.2.3.4::",
         "::/129", "::1%eth0",
     ])
-    func `what is no address is not read`(_ text: String) { #expect(Network(text) == nil) }
+    func `invalid addresses are refused`(_ text: String) { #expect(Network(text) == nil) }
 
-    @Test func `a network holds what shares its first bits`() throws {
+    @Test func `a network contains the addresses that share its prefix`() throws {
         var generator = SplitMix(seed: 7)
         for _ in 0..<500 {
             let (left, right) = (UInt32.random(in: 0...UInt32.max, using: &generator), UInt32.random(in: 0...UInt32.max, using: &generator))
             let bits = Int.random(in: 0...32, using: &generator)
-            // Often the same beginning, so that both answers occur.
+            // About half of the addresses share the prefix, so that both results occur.
             let address = Bool.random(using: &generator) ? right : left ^ (right >> UInt32(min(bits, 31)))
             func text(_ value: UInt32) -> String { "\(value >> 24).\(value >> 16 & 255).\(value >> 8 & 255).\(value & 255)" }
             let (network, single) = (try #require(Network("\(text(left))/\(bits)")), try #require(Network(text(address))))

@@ -17,7 +17,7 @@ struct VariableTests {
         ("${*}${?}${$}", "*?$", true), ("${*}", "x", false), ("$", "$", true), ("${aws:username", "${aws:username", true), ("$aws", "$aws", true),
         ("${AWS:UserName}", "ann", true), ("${aws:CurrentTime}", "1000", true),
     ])
-    func `a variable stands for its value`(value: String, found: String, isMet: Bool) throws {
+    func `a variable is replaced by its value`(value: String, found: String, isMet: Bool) throws {
         let values: [String: ContextValue] = [
             "aws:username": "ann", "aws:TagKeys": ["a"], "aws:CurrentTime": .time(millisecondsSince1970: 1_000_999),
         ]
@@ -32,11 +32,11 @@ struct VariableTests {
         ("?${aws:username}*${aws:PrincipalTag/t}", "x*-?", true), ("?${aws:username}*${aws:PrincipalTag/t}", "x*-a", false),
         ("${aws:username}*${aws:PrincipalTag/t}", "*-?", true), ("${aws:username}*${aws:PrincipalTag/t}", "a-?", false),
     ])
-    func `what a variable brings is literal`(value: String, found: String, isMet: Bool) throws {
+    func `wildcards in a variable's value are literal`(value: String, found: String, isMet: Bool) throws {
         #expect(try Self.isMet("StringLike", value, found, ["aws:username": "*", "aws:PrincipalTag/t": "?"]) == isMet)
     }
 
-    @Test func `older documents have no variables`() throws {
+    @Test func `documents of version 2008-10-17 have no variables`() throws {
         let statement = Example.statement(
             principal: #""*""#, resource: #""arn:aws:s3:::${aws:username}""#, condition: #"{"StringEquals":{"aws:userid":"${aws:username}"}}"#)
         let values = context(["aws:username": "ann", "aws:userid": "ann"])
@@ -59,7 +59,7 @@ struct VariableTests {
         #expect(try !Self.isMet(name.replacing("Not", with: ""), "${aws:none}", "arn:aws:s3:::b", [:]))
     }
 
-    @Test func `a malformed ARN in the request is unlike every ARN`() throws {
+    @Test func `a malformed ARN in the request matches no ARN`() throws {
         #expect(try Self.isMet("ArnNotLike", "arn:aws:s3:::*", "arn:aws:s3", [:]))
         #expect(try Self.isMet("ArnNotEquals", "arn:*:*:*:*:*", "", [:]))
     }
@@ -70,11 +70,11 @@ struct VariableTests {
         (#"{"Bool":{"aws:SecureTransport":"${aws:SecureTransport}"}}"#), (#"{"NumericLessThan":{"aws:MultiFactorAuthAge":"1h"}}"#),
         (#"{"DateLessThan":{"aws:CurrentTime":"tomorrow"}}"#), (#"{"Null":{"aws:userid":"maybe"}}"#), (#"{"BinaryEquals":{"aws:userid":"a"}}"#),
     ])
-    func `values that an operator cannot read are refused on the way in`(_ condition: String) throws {
+    func `values that an operator cannot parse are refused in new documents`(_ condition: String) throws {
         let document = Example.document(Example.statement(condition: condition))
         let error = #expect(throws: PolicyError.self) { try Policy(document, for: .identity) }
         #expect(error?.rule == .conditionValue)
-        // In place already, they match nothing.
+        // In an already stored document, such values match nothing.
         let policy = try Policy(stored: document, for: .identity)
         let values = context(["aws:SourceArn": "arn:aws:s3:::b", "aws:SourceIp": "10.0.0.1", "aws:SecureTransport": "true", "aws:userid": "a"])
         #expect(policy.statements[0].conditions.allSatisfy { $0.isMet(values) } == condition.contains("Not"))

@@ -2,119 +2,119 @@ import Testing
 
 @testable import Policies
 
-/// AWS's evaluation (iam.md section 4), one row for each rule.
+/// AWS's policy evaluation logic (iam.md section 4), with one row per rule.
 struct DecisionTests {
-    private typealias Row = (what: String, scene: Scene, caller: Caller, verdict: Verdict)
-    private static let (allow, deny, other) = (Scene.allow, Scene.deny, Scene.other)
+    private typealias Row = (what: String, scene: PolicyScenario, caller: Caller, verdict: Verdict)
+    private static let (allow, deny, other) = (PolicyScenario.allow, PolicyScenario.deny, PolicyScenario.other)
     private static let (userARN, roleARN, sessionARN) = (Example.user.arn, "arn:aws:iam::123456789012:role/Reader", Example.session.arn)
 
     private static let sameAccount: [Row] = [
-        ("nothing allows", Scene(), Example.user, .lacking(.identity)),
-        ("the user's policy allows", Scene(identity: [allow]), Example.user, .allowed(.identity)),
-        ("it speaks of something else", Scene(identity: [other]), Example.user, .lacking(.identity)),
-        ("it denies, too", Scene(identity: [allow, deny]), Example.user, .denied(.identity)),
-        ("the secret's policy allows the user", Scene(resource: [Scene.to(userARN)]), Example.user, .allowed(.resource)),
-        ("it allows the role", Scene(resource: [Scene.to(roleARN)]), Example.session, .allowed(.resource)),
-        ("it allows everybody", Scene(resource: [Scene.to("*")]), Example.user, .allowed(.resource)),
-        ("it allows the account, which does not pass it on", Scene(resource: [Scene.to(Example.account)]), Example.user, .lacking(.identity)),
-        ("it allows the account, which does", Scene(identity: [allow], resource: [Scene.to(Example.account)]), Example.user, .allowed(.identity)),
-        ("it allows the account and the user", Scene(resource: [Scene.to(Example.account), Scene.to(userARN)]), Example.user, .allowed(.resource)),
-        ("it allows the user and the account", Scene(resource: [Scene.to(userARN), Scene.to(Example.account)]), Example.user, .allowed(.resource)),
-        ("it allows somebody else", Scene(resource: [Scene.to(Example.stranger.arn)]), Example.user, .lacking(.identity)),
+        ("nothing allows", PolicyScenario(), Example.user, .noAllow(.identity)),
+        ("the user's policy allows", PolicyScenario(identity: [allow]), Example.user, .allowed(.identity)),
+        ("the user's policy covers another action", PolicyScenario(identity: [other]), Example.user, .noAllow(.identity)),
+        ("the user's policy allows and denies", PolicyScenario(identity: [allow, deny]), Example.user, .denied(.identity)),
+        ("the secret's policy allows the user", PolicyScenario(resource: [PolicyScenario.to(userARN)]), Example.user, .allowed(.resource)),
+        ("the secret's policy allows the role", PolicyScenario(resource: [PolicyScenario.to(roleARN)]), Example.session, .allowed(.resource)),
+        ("the secret's policy allows everybody", PolicyScenario(resource: [PolicyScenario.to("*")]), Example.user, .allowed(.resource)),
+        ("account grant without an identity policy", PolicyScenario(resource: [PolicyScenario.to(Example.account)]), Example.user, .noAllow(.identity)),
+        ("account grant and identity policy", PolicyScenario(identity: [allow], resource: [PolicyScenario.to(Example.account)]), Example.user, .allowed(.identity)),
+        ("grants to the account and the user", PolicyScenario(resource: [PolicyScenario.to(Example.account), PolicyScenario.to(userARN)]), Example.user, .allowed(.resource)),
+        ("grants to the user and the account", PolicyScenario(resource: [PolicyScenario.to(userARN), PolicyScenario.to(Example.account)]), Example.user, .allowed(.resource)),
+        ("grant to another principal", PolicyScenario(resource: [PolicyScenario.to(Example.foreignUser.arn)]), Example.user, .noAllow(.identity)),
         (
-            "the user's policy denies what the secret's allows", Scene(identity: [deny], resource: [Scene.to(userARN)]), Example.user,
+            "the user's policy denies what the secret's allows", PolicyScenario(identity: [deny], resource: [PolicyScenario.to(userARN)]), Example.user,
             .denied(.identity)
         ),
-        ("the secret's policy denies everybody", Scene(identity: [allow], resource: [Scene.to("*", "Deny")]), Example.user, .denied(.resource)),
-        ("it denies the account", Scene(identity: [allow], resource: [Scene.to(Example.account, "Deny")]), Example.session, .denied(.resource)),
-        ("it denies the role", Scene(identity: [allow], resource: [Scene.to(roleARN, "Deny")]), Example.session, .denied(.resource)),
-        ("it denies somebody else", Scene(identity: [allow], resource: [Scene.to(userARN, "Deny")]), Example.session, .allowed(.identity)),
+        ("the secret's policy denies everybody", PolicyScenario(identity: [allow], resource: [PolicyScenario.to("*", "Deny")]), Example.user, .denied(.resource)),
+        ("Deny for the account", PolicyScenario(identity: [allow], resource: [PolicyScenario.to(Example.account, "Deny")]), Example.session, .denied(.resource)),
+        ("Deny for the role", PolicyScenario(identity: [allow], resource: [PolicyScenario.to(roleARN, "Deny")]), Example.session, .denied(.resource)),
+        ("Deny for another principal", PolicyScenario(identity: [allow], resource: [PolicyScenario.to(userARN, "Deny")]), Example.session, .allowed(.identity)),
     ]
 
     private static let otherAccount: [Row] = [
-        ("only the caller's account allows", Scene(identity: [allow]), Example.stranger, .lacking(.resource)),
-        ("only the secret's policy allows", Scene(resource: [Scene.to(Example.stranger.arn)]), Example.stranger, .lacking(.identity)),
-        ("both allow", Scene(identity: [allow], resource: [Scene.to(Example.stranger.arn)]), Example.stranger, .allowed(.identity)),
+        ("only the caller's account allows", PolicyScenario(identity: [allow]), Example.foreignUser, .noAllow(.resource)),
+        ("only the secret's policy allows", PolicyScenario(resource: [PolicyScenario.to(Example.foreignUser.arn)]), Example.foreignUser, .noAllow(.identity)),
+        ("both allow", PolicyScenario(identity: [allow], resource: [PolicyScenario.to(Example.foreignUser.arn)]), Example.foreignUser, .allowed(.identity)),
         (
-            "both allow, one by the account", Scene(identity: [allow], resource: [Scene.to(Example.otherAccount)]), Example.stranger,
+            "both allow, via an account grant", PolicyScenario(identity: [allow], resource: [PolicyScenario.to(Example.otherAccount)]), Example.foreignUser,
             .allowed(.identity)
         ),
         (
-            "everybody may, and the caller's account agrees", Scene(identity: [allow], resource: [Scene.to("*")]), Example.stranger,
+            "public grant and identity policy", PolicyScenario(identity: [allow], resource: [PolicyScenario.to("*")]), Example.foreignUser,
             .allowed(.identity)
         ),
-        ("everybody may, and it does not", Scene(resource: [Scene.to("*")]), Example.stranger, .lacking(.identity)),
+        ("public grant without an identity policy", PolicyScenario(resource: [PolicyScenario.to("*")]), Example.foreignUser, .noAllow(.identity)),
         (
-            "the boundary does not allow", Scene(identity: [allow], resource: [Scene.to(Example.stranger.arn)], boundary: [other]), Example.stranger,
-            .lacking(.permissionsBoundary)
+            "the boundary does not allow", PolicyScenario(identity: [allow], resource: [PolicyScenario.to(Example.foreignUser.arn)], boundary: [other]), Example.foreignUser,
+            .noAllow(.permissionsBoundary)
         ),
         (
-            "the session does not allow", Scene(identity: [allow], resource: [Scene.to(Example.strangeSession.arn)], session: [other]),
-            Example.strangeSession,
-            .lacking(.session)
+            "the session does not allow", PolicyScenario(identity: [allow], resource: [PolicyScenario.to(Example.foreignSession.arn)], session: [other]),
+            Example.foreignSession,
+            .noAllow(.session)
         ),
-        ("the caller's policy denies", Scene(identity: [allow, deny], resource: [Scene.to("*")]), Example.stranger, .denied(.identity)),
+        ("the caller's policy denies", PolicyScenario(identity: [allow, deny], resource: [PolicyScenario.to("*")]), Example.foreignUser, .denied(.identity)),
     ]
 
     private static let limits: [Row] = [
-        ("the boundary allows, too", Scene(identity: [allow], boundary: [allow]), Example.user, .allowed(.identity)),
-        ("the boundary alone grants nothing", Scene(boundary: [allow]), Example.user, .lacking(.identity)),
-        ("the boundary does not allow", Scene(identity: [allow], boundary: [other]), Example.user, .lacking(.permissionsBoundary)),
-        ("the boundary denies", Scene(identity: [allow], boundary: [allow, deny]), Example.user, .denied(.permissionsBoundary)),
-        ("a grant to the user is out of its reach", Scene(resource: [Scene.to(userARN)], boundary: [other]), Example.user, .allowed(.resource)),
-        ("so is a grant to everybody", Scene(identity: [allow], resource: [Scene.to("*")], boundary: [other]), Example.user, .allowed(.resource)),
-        ("so is a grant to the session", Scene(resource: [Scene.to(sessionARN)], boundary: [other]), Example.session, .allowed(.resource)),
-        ("a grant to the role is not", Scene(resource: [Scene.to(roleARN)], boundary: [other]), Example.session, .lacking(.permissionsBoundary)),
-        ("a denial of the boundary reaches all", Scene(resource: [Scene.to(userARN)], boundary: [deny]), Example.user, .denied(.permissionsBoundary)),
-        ("the session allows, too", Scene(identity: [allow], session: [allow]), Example.session, .allowed(.identity)),
-        ("the session alone grants nothing", Scene(session: [allow]), Example.session, .lacking(.identity)),
-        ("the session does not allow", Scene(identity: [allow], session: [other]), Example.session, .lacking(.session)),
-        ("the session denies", Scene(identity: [allow], session: [allow, deny]), Example.session, .denied(.session)),
+        ("the boundary allows, too", PolicyScenario(identity: [allow], boundary: [allow]), Example.user, .allowed(.identity)),
+        ("the boundary alone grants nothing", PolicyScenario(boundary: [allow]), Example.user, .noAllow(.identity)),
+        ("the boundary does not allow", PolicyScenario(identity: [allow], boundary: [other]), Example.user, .noAllow(.permissionsBoundary)),
+        ("the boundary denies", PolicyScenario(identity: [allow], boundary: [allow, deny]), Example.user, .denied(.permissionsBoundary)),
+        ("a user grant bypasses the boundary", PolicyScenario(resource: [PolicyScenario.to(userARN)], boundary: [other]), Example.user, .allowed(.resource)),
+        ("a public grant bypasses the boundary", PolicyScenario(identity: [allow], resource: [PolicyScenario.to("*")], boundary: [other]), Example.user, .allowed(.resource)),
+        ("a session grant bypasses the boundary", PolicyScenario(resource: [PolicyScenario.to(sessionARN)], boundary: [other]), Example.session, .allowed(.resource)),
+        ("the boundary limits a role grant", PolicyScenario(resource: [PolicyScenario.to(roleARN)], boundary: [other]), Example.session, .noAllow(.permissionsBoundary)),
+        ("a boundary's Deny always applies", PolicyScenario(resource: [PolicyScenario.to(userARN)], boundary: [deny]), Example.user, .denied(.permissionsBoundary)),
+        ("the session allows, too", PolicyScenario(identity: [allow], session: [allow]), Example.session, .allowed(.identity)),
+        ("the session alone grants nothing", PolicyScenario(session: [allow]), Example.session, .noAllow(.identity)),
+        ("the session does not allow", PolicyScenario(identity: [allow], session: [other]), Example.session, .noAllow(.session)),
+        ("the session denies", PolicyScenario(identity: [allow], session: [allow, deny]), Example.session, .denied(.session)),
         (
-            "a grant to the session is out of its reach", Scene(resource: [Scene.to(sessionARN)], session: [other]), Example.session,
+            "a session grant bypasses the session policy", PolicyScenario(resource: [PolicyScenario.to(sessionARN)], session: [other]), Example.session,
             .allowed(.resource)
         ),
-        ("a grant to the role is not", Scene(resource: [Scene.to(roleARN)], session: [other]), Example.session, .lacking(.session)),
-        ("nor is one to everybody", Scene(resource: [Scene.to("*")], session: [other]), Example.session, .lacking(.session)),
+        ("the session policy limits a role grant", PolicyScenario(resource: [PolicyScenario.to(roleARN)], session: [other]), Example.session, .noAllow(.session)),
+        ("the session policy limits a public grant", PolicyScenario(resource: [PolicyScenario.to("*")], session: [other]), Example.session, .noAllow(.session)),
     ]
 
     private static let others: [Row] = [
-        ("the root may do everything in its account", Scene(), Example.root, .allowedToRoot),
-        ("but for what the secret's policy denies", Scene(resource: [Scene.to(Example.account, "Deny")]), Example.root, .denied(.resource)),
-        ("and nothing in another", Scene(), .root(of: Example.otherAccount), .lacking(.resource)),
-        ("unless that lets its account in", Scene(resource: [Scene.to(Example.otherAccount)]), .root(of: Example.otherAccount), .allowed(.resource)),
-        ("a service needs a grant to itself", Scene(resource: [Scene.to(Example.account)]), .service("a.amazonaws.com"), .lacking(.resource)),
+        ("the root may do everything in its account", PolicyScenario(), Example.root, .allowedToRoot),
+        ("the secret's policy can deny the root", PolicyScenario(resource: [PolicyScenario.to(Example.account, "Deny")]), Example.root, .denied(.resource)),
+        ("the root has no access to another account", PolicyScenario(), .root(of: Example.otherAccount), .noAllow(.resource)),
+        ("a foreign root with an account grant", PolicyScenario(resource: [PolicyScenario.to(Example.otherAccount)]), .root(of: Example.otherAccount), .allowed(.resource)),
+        ("an account grant excludes services", PolicyScenario(resource: [PolicyScenario.to(Example.account)]), .service("a.amazonaws.com"), .noAllow(.resource)),
         (
-            "and no other", Scene(resource: [Example.statement(principal: #"{"Service":"a.amazonaws.com"}"#)]), .service("a.amazonaws.com"),
+            "a grant to the service suffices", PolicyScenario(resource: [Example.statement(principal: #"{"Service":"a.amazonaws.com"}"#)]), .service("a.amazonaws.com"),
             .allowed(.resource)
         ),
-        ("nobody knows an anonymous caller", Scene(identity: [allow], resource: [Scene.to(Example.account)]), .anonymous, .lacking(.resource)),
-        ("only everybody means it", Scene(resource: [Scene.to("*")]), .anonymous, .allowed(.resource)),
-        ("a denial for everybody, too", Scene(resource: [Scene.to("*"), Scene.to("*", "Deny")]), .anonymous, .denied(.resource)),
+        ("an account grant excludes anonymous callers", PolicyScenario(identity: [allow], resource: [PolicyScenario.to(Example.account)]), .anonymous, .noAllow(.resource)),
+        ("a public grant includes anonymous callers", PolicyScenario(resource: [PolicyScenario.to("*")]), .anonymous, .allowed(.resource)),
+        ("a public Deny includes anonymous callers", PolicyScenario(resource: [PolicyScenario.to("*"), PolicyScenario.to("*", "Deny")]), .anonymous, .denied(.resource)),
     ]
 
     private static let rows = sameAccount + otherAccount + limits + others
 
     @Test(arguments: rows.indices)
-    func `policies are weighed as AWS does`(_ number: Int) throws {
+    func `policies are evaluated as on AWS`(_ number: Int) throws {
         let (what, scene, caller, verdict) = Self.rows[number]
         #expect(Verdict(try scene.decide(Example.request(caller))) == verdict, "\(what)")
     }
 
-    /// A policy of a key or of a role decides whether its account's policies count.
+    /// A key policy or a role's trust policy decides whether the account's identity policies apply.
     @Test(arguments: [PolicyUse.trust, .key])
-    func `the policies of the account need a word from the gate`(_ use: PolicyUse) throws {
+    func `identity policies apply only if the key or trust policy delegates to the account`(_ use: PolicyUse) throws {
         let rows: [Row] = [
-            ("no word", Scene(identity: [Self.allow], resource: [Scene.to(Example.stranger.arn)]), Example.user, .lacking(.resource)),
-            ("a word to the account", Scene(identity: [Self.allow], resource: [Scene.to(Example.account)]), Example.user, .allowed(.identity)),
-            ("which does not pass it on", Scene(resource: [Scene.to(Example.account)]), Example.user, .lacking(.identity)),
-            ("a word to the caller", Scene(resource: [Scene.to(Self.userARN)]), Example.user, .allowed(.resource)),
-            ("a word to its role", Scene(resource: [Scene.to(Self.roleARN)]), Example.session, .allowed(.resource)),
-            ("the root needs one, too", Scene(resource: [Scene.to(Self.userARN)]), Example.root, .lacking(.resource)),
-            ("and has it as the account", Scene(resource: [Scene.to(Example.account)]), Example.root, .allowed(.resource)),
-            ("from another account", Scene(resource: [Scene.to(Example.stranger.arn)]), Example.stranger, .lacking(.identity)),
-            ("which agrees", Scene(identity: [Self.allow], resource: [Scene.to(Example.stranger.arn)]), Example.stranger, .allowed(.identity)),
-            ("and alone cannot", Scene(identity: [Self.allow], resource: [Scene.to(Self.userARN)]), Example.stranger, .lacking(.resource)),
+            ("no grant", PolicyScenario(identity: [Self.allow], resource: [PolicyScenario.to(Example.foreignUser.arn)]), Example.user, .noAllow(.resource)),
+            ("account grant and identity policy", PolicyScenario(identity: [Self.allow], resource: [PolicyScenario.to(Example.account)]), Example.user, .allowed(.identity)),
+            ("account grant without an identity policy", PolicyScenario(resource: [PolicyScenario.to(Example.account)]), Example.user, .noAllow(.identity)),
+            ("grant to the caller", PolicyScenario(resource: [PolicyScenario.to(Self.userARN)]), Example.user, .allowed(.resource)),
+            ("grant to the caller's role", PolicyScenario(resource: [PolicyScenario.to(Self.roleARN)]), Example.session, .allowed(.resource)),
+            ("the root needs a grant, too", PolicyScenario(resource: [PolicyScenario.to(Self.userARN)]), Example.root, .noAllow(.resource)),
+            ("an account grant covers the root", PolicyScenario(resource: [PolicyScenario.to(Example.account)]), Example.root, .allowed(.resource)),
+            ("cross-account grant alone", PolicyScenario(resource: [PolicyScenario.to(Example.foreignUser.arn)]), Example.foreignUser, .noAllow(.identity)),
+            ("cross-account, both allow", PolicyScenario(identity: [Self.allow], resource: [PolicyScenario.to(Example.foreignUser.arn)]), Example.foreignUser, .allowed(.identity)),
+            ("cross-account, no grant", PolicyScenario(identity: [Self.allow], resource: [PolicyScenario.to(Self.userARN)]), Example.foreignUser, .noAllow(.resource)),
         ]
         let role = Example.resource("arn:aws:iam::123456789012:role/Target")
         for var row in rows {
@@ -124,7 +124,7 @@ struct DecisionTests {
         }
     }
 
-    @Test func `a web identity takes a role by the trust policy alone`() throws {
+    @Test func `a web identity assumes a role by the trust policy alone`() throws {
         let provider = "arn:aws:iam::123456789012:oidc-provider/idp.example.org"
         let trust = try Policy(
             Example.document(
@@ -139,16 +139,16 @@ struct DecisionTests {
         }
     }
 
-    @Test func `everybody may ask who they are`() throws {
-        let scene = Scene(identity: [Self.deny], boundary: [Self.deny])
+    @Test func `GetCallerIdentity is always allowed`() throws {
+        let scene = PolicyScenario(identity: [Self.deny], boundary: [Self.deny])
         let request = Example.request(Example.user, Action("sts:GetCallerIdentity"), on: .any(in: Example.account))
         #expect(Verdict(try scene.decide(request)) == .allowedToAll)
     }
 
-    @Test func `a federated user without a session policy has no right but those given to the session itself`() throws {
+    @Test func `a federated user without a session policy has only the permissions granted to the session itself`() throws {
         let caller = Caller.federatedUser(arn: "arn:aws:sts::123456789012:federated-user/x", userARN: Self.userARN, userID: nil)
-        #expect(Verdict(try Scene(identity: [Self.allow], session: []).decide(Example.request(caller))) == .lacking(.session))
-        #expect(Verdict(try Scene(resource: [Scene.to(Self.userARN)], session: []).decide(Example.request(caller))) == .lacking(.session))
-        #expect(Verdict(try Scene(resource: [Scene.to(caller.arn)], session: []).decide(Example.request(caller))) == .allowed(.resource))
+        #expect(Verdict(try PolicyScenario(identity: [Self.allow], session: []).decide(Example.request(caller))) == .noAllow(.session))
+        #expect(Verdict(try PolicyScenario(resource: [PolicyScenario.to(Self.userARN)], session: []).decide(Example.request(caller))) == .noAllow(.session))
+        #expect(Verdict(try PolicyScenario(resource: [PolicyScenario.to(caller.arn)], session: []).decide(Example.request(caller))) == .allowed(.resource))
     }
 }

@@ -3,53 +3,53 @@ import Testing
 
 @testable import Policies
 
-/// What must hold between decisions, whatever the policies are (iam.md section 8.1).
+/// Relations between decisions that must hold for any policies (iam.md section 8.1).
 struct MetamorphicTests {
-    /// Policies around a request, as parts that can be changed.
+    /// A request and its policies, held as statements that a test can modify.
     private struct Case {
-        var identity: [RandomScenes.Part]
-        var resource: [RandomScenes.Part]
-        var boundary: [RandomScenes.Part]?
-        var session: [RandomScenes.Part]?
+        var identity: [RandomScenarios.StatementSpec]
+        var resource: [RandomScenarios.StatementSpec]
+        var boundary: [RandomScenarios.StatementSpec]?
+        var session: [RandomScenarios.StatementSpec]?
         let request: AccessRequest
         let values: [String: ContextValue]
 
-        init(_ random: inout RandomScenes) {
-            identity = random.parts(0...4)
-            resource = random.parts(0...3)
-            boundary = random.pick([true, false, false]) ? random.parts(1...3) : nil
-            session = random.pick([true, false, false]) ? random.parts(1...3) : nil
+        init(_ random: inout RandomScenarios) {
+            identity = random.statements(0...4)
+            resource = random.statements(0...3)
+            boundary = random.pick([true, false, false]) ? random.statements(1...3) : nil
+            session = random.pick([true, false, false]) ? random.statements(1...3) : nil
             request = random.request()
             values = random.values()
         }
 
         func decide(spelling: (String) -> String = { $0 }) throws -> Decision {
-            func texts(_ parts: [RandomScenes.Part], hasPrincipal: Bool = false) -> [String] {
+            func texts(_ parts: [RandomScenarios.StatementSpec], hasPrincipal: Bool = false) -> [String] {
                 parts.map { $0.text(hasPrincipal: hasPrincipal, spelling: spelling) }
             }
-            let scene = Scene(
+            let scene = PolicyScenario(
                 identity: texts(identity), resource: texts(resource, hasPrincipal: true), boundary: boundary.map { texts($0) },
                 session: session.map { texts($0) })
             return try scene.decide(request, values)
         }
     }
 
-    /// Runs `check` on many cases, and sees that both answers occur.
-    private func forManyCases(_ seed: UInt64, _ check: (inout RandomScenes, Case, Decision) throws -> Void) throws {
-        var random = RandomScenes(generator: SplitMix(seed: seed))
+    /// Runs `check` on many random cases, and expects both allowed and denied decisions among them.
+    private func forManyCases(_ seed: UInt64, _ check: (inout RandomScenarios, Case, Decision) throws -> Void) throws {
+        var random = RandomScenarios(generator: SplitMix(seed: seed))
         var allowedCount = 0
         for _ in 0..<80 {
-            let one = Case(&random)
-            let decision = try one.decide()
+            let original = Case(&random)
+            let decision = try original.decide()
             allowedCount += decision.isAllowed ? 1 : 0
-            try check(&random, one, decision)
+            try check(&random, original, decision)
         }
         #expect(5...75 ~= allowedCount, "both answers occur")
     }
 
-    /// Adds a statement somewhere, where there are policies already.
-    private func add(_ part: RandomScenes.Part, to one: Case, _ random: inout RandomScenes) -> Case {
-        var changed = one
+    /// Adds a statement to a random kind of policy. An absent boundary or session policy stays absent.
+    private func add(_ part: RandomScenarios.StatementSpec, to original: Case, _ random: inout RandomScenarios) -> Case {
+        var changed = original
         switch random.pick([0, 1, 2, 3]) {
         case 0: changed.identity.append(part)
         case 1: changed.boundary?.append(part)
@@ -60,25 +60,25 @@ struct MetamorphicTests {
     }
 
     @Test(arguments: sampled(1...2))
-    func `a denial more allows nothing`(seed: UInt64) throws {
-        try forManyCases(seed) { random, one, decision in
-            let changed = try add(random.part(isAllow: false), to: one, &random).decide()
+    func `adding a Deny never allows a request`(seed: UInt64) throws {
+        try forManyCases(seed) { random, original, decision in
+            let changed = try add(random.statement(isAllow: false), to: original, &random).decide()
             #expect(decision.isAllowed || !changed.isAllowed)
         }
     }
 
     @Test(arguments: sampled(1...2))
-    func `an allowance more denies nothing`(seed: UInt64) throws {
-        try forManyCases(seed) { random, one, decision in
-            let changed = try add(random.part(isAllow: true), to: one, &random).decide()
+    func `adding an Allow never denies a request`(seed: UInt64) throws {
+        try forManyCases(seed) { random, original, decision in
+            let changed = try add(random.statement(isAllow: true), to: original, &random).decide()
             #expect(!decision.isAllowed || changed.isAllowed)
         }
     }
 
     @Test(arguments: sampled(1...2))
-    func `the order of statements does not count`(seed: UInt64) throws {
-        try forManyCases(seed) { random, one, decision in
-            var changed = one
+    func `statement order does not matter`(seed: UInt64) throws {
+        try forManyCases(seed) { random, original, decision in
+            var changed = original
             changed.identity.shuffle(using: &random.generator)
             changed.resource.shuffle(using: &random.generator)
             changed.boundary?.shuffle(using: &random.generator)
@@ -89,9 +89,9 @@ struct MetamorphicTests {
     }
 
     @Test(arguments: sampled(1...2))
-    func `the case of actions and condition keys does not count`(seed: UInt64) throws {
-        try forManyCases(seed) { _, one, decision in
-            let (upper, lower) = (try one.decide { $0.uppercased() }, try one.decide { $0.lowercased() })
+    func `actions and condition keys are case-insensitive`(seed: UInt64) throws {
+        try forManyCases(seed) { _, original, decision in
+            let (upper, lower) = (try original.decide { $0.uppercased() }, try original.decide { $0.lowercased() })
             #expect(upper == decision && lower == decision)
         }
     }
@@ -101,7 +101,7 @@ struct MetamorphicTests {
         try forManyCases(seed) { random, one, _ in
             var (without, with) = (one, one)
             without.session = nil
-            var part = random.part(isAllow: true)
+            var part = random.statement(isAllow: true)
             (part.actions, part.isActionInverted, part.resources, part.isResourceInverted, part.condition) = (["*"], false, ["*"], false, nil)
             with.session = [part]
             let (one, other) = (try with.decide(), try without.decide())
@@ -109,13 +109,14 @@ struct MetamorphicTests {
         }
     }
 
-    /// The index of a set only leaves out what has no say, and an explanation tells what decided.
+    /// A policy set's index must skip only irrelevant statements, and the explanation must contain the deciding
+    /// statement.
     @Test(arguments: sampled(1...2))
     func `an explanation agrees with the decision`(seed: UInt64) throws {
-        var random = RandomScenes(generator: SplitMix(seed: seed))
+        var random = RandomScenarios(generator: SplitMix(seed: seed))
         for _ in 0..<100 {
             let policies = try (0..<random.pick([0, 1, 5, 20])).map { _ in
-                try Policy(stored: Example.document(random.parts(1...5).map { $0.text(hasPrincipal: false) }.joined(separator: ",")), for: .identity)
+                try Policy(stored: Example.document(random.statements(1...5).map { $0.text(hasPrincipal: false) }.joined(separator: ",")), for: .identity)
             }
             let (request, values) = (random.request(), random.values())
             let set = PolicySet(policies)
@@ -123,28 +124,28 @@ struct MetamorphicTests {
             let explanation = CallerPolicies(identity: set).explain(request, context: context(values))
             #expect(explanation.statements.count == policies.reduce(0) { $0 + $1.statements.count })
             let applying = explanation.statements.filter { $0.applicability == .applies(.caller) }
-            let (grants, denials) = (applying.filter(\.isAllow).map(\.reference.place), applying.filter { !$0.isAllow }.map(\.reference.place))
+            let (grants, denials) = (applying.filter(\.isAllow).map(\.reference.position), applying.filter { !$0.isAllow }.map(\.reference.position))
             #expect(findings.denial.map(denials.contains) ?? denials.isEmpty)
             if findings.denial == nil { #expect(findings.grant.map { grants.contains($0.place) } ?? grants.isEmpty) }
-            if case .explicitlyDenied(let statement) = explanation.decision { #expect(denials.contains(statement.place)) }
+            if case .explicitlyDenied(let statement) = explanation.decision { #expect(denials.contains(statement.position)) }
         }
     }
 
     @Test func `a statement with very many actions and resources is found`() throws {
         let actions = (0..<40).map { #""secretsmanager:A\#($0)""# }.joined(separator: ",")
         let resources = (0..<40).map { #""arn:aws:secretsmanager:*:*:secret:\#($0)-*""# }.joined(separator: ",")
-        let scene = Scene(identity: [Example.statement(action: "[\(actions)]", resource: "[\(resources)]")])
+        let scene = PolicyScenario(identity: [Example.statement(action: "[\(actions)]", resource: "[\(resources)]")])
         for (number, isAllowed) in [(0, true), (39, true), (40, false)] {
             let secret = Example.resource("arn:aws:secretsmanager:eu-north-1:123456789012:secret:\(number)-AbC123")
             #expect(try scene.decide(Example.request(Example.user, Action("secretsmanager:A7"), on: secret)).isAllowed == isAllowed)
         }
     }
 
-    @Test func `of statements that say the same the first decides`() throws {
+    @Test func `the first of several equivalent statements decides`() throws {
         let condition = #"{"Bool":{"aws:SecureTransport":"false"}}"#
         let ifExists = #"{"BoolIfExists":{"aws:SecureTransport":"false"}}"#
-        let repeated = try Policy(Example.document(Example.statement("Deny", condition: condition), Scene.allow), for: .identity)
-        let other = try Policy(Example.document(Example.statement("Deny", condition: ifExists), Scene.allow), for: .identity)
+        let repeated = try Policy(Example.document(Example.statement("Deny", condition: condition), PolicyScenario.allow), for: .identity)
+        let other = try Policy(Example.document(Example.statement("Deny", condition: ifExists), PolicyScenario.allow), for: .identity)
         let policies = CallerPolicies(identity: PolicySet([repeated, repeated, other]))
         for (values, verdict, policy) in [
             (["aws:SecureTransport": "true"], .allowed(.identity), 0), (["aws:SecureTransport": "false"], .denied(.identity), 0),
@@ -152,13 +153,13 @@ struct MetamorphicTests {
         ] as [([String: ContextValue], Verdict, Int)] {
             let decision = policies.decide(Example.request(), context: context(values))
             #expect(Verdict(decision) == verdict)
-            #expect(decision.statement?.place.policy == policy)
+            #expect(decision.statement?.position.policy == policy)
         }
     }
 }
 
 extension Decision {
-    /// The one that decided, if any did.
+    /// The statement that decided, if any.
     fileprivate var statement: StatementReference? {
         switch self {
         case .allowed(.statement(let statement)), .explicitlyDenied(let statement): statement

@@ -14,20 +14,20 @@ struct StepBudgetTests {
     private static let costly = (0..<300).map { "*\(String(repeating: "a", count: 20))b\($0)*" }
     private static let long = [String](repeating: String(repeating: "a", count: 128), count: 50)
 
-    /// Comparisons that are cut short fail, which a Deny or a negation would turn into an Allow.
+    /// An aborted comparison fails, and a Deny or a negation could turn that failure into an Allow.
     @Test(arguments: [("Deny", "ForAnyValue:StringLike"), ("Allow", "ForAllValues:StringNotLike")])
-    func `a decision that runs out of steps allows nothing`(effect: String, comparison: String) throws {
+    func `a decision that exceeds the step budget is denied`(effect: String, comparison: String) throws {
         #expect(try Self.decide(effect, comparison, Self.costly, on: ["short"]).isAllowed)
         #expect(try Self.decide(effect, comparison, Self.costly, on: Self.long) == .tooCostly)
     }
 
-    @Test func `folding the case of letters outside ASCII counts`() throws {
+    @Test func `non-ASCII case folding counts toward the budget`() throws {
         let texts = [String](repeating: String(repeating: "é", count: 128), count: 50)
         #expect(try Self.decide("Deny", "ForAnyValue:StringEqualsIgnoreCase", (0..<10).map { "é\($0)" }, on: texts) == .tooCostly)
     }
 
     @Test(arguments: ["StringEquals", "StringLike", "StringEqualsIgnoreCase"])
-    func `fifty tags and a hundred usual patterns have steps enough`(comparison: String) throws {
+    func `fifty tags and a hundred typical patterns fit the budget`(comparison: String) throws {
         let (patterns, texts) = ((0..<100).map { "*department-\($0)/*" }, (0..<50).map { "example.org/cost-centre-\($0)" })
         #expect(try Self.decide("Deny", "ForAnyValue:\(comparison)", patterns, on: texts).isAllowed)
     }

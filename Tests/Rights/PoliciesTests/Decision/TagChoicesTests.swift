@@ -17,12 +17,12 @@ struct TagChoicesTests {
         ("aws:ResourceTag/k", "StringNotEquals", ["b", "a"], false), ("aws:ResourceTag/k", "StringNotEquals", ["b", "c"], true),
         ("aws:RequestTag/k", "StringEquals", ["a", "b"], false), ("aws:RequestTag/k", "StringEquals", ["a", "a"], true),
     ])
-    func `an Allow with a condition on the value a`(key: String, comparison: String, values: [String], isAllowed: Bool) throws {
+    func `an Allow on a tag with several spellings considers all their values`(key: String, comparison: String, values: [String], isAllowed: Bool) throws {
         let policies = try Self.policies([("Allow", #"{"\#(comparison)":{"\#(key)":"a"}}"#)])
         #expect(policies.decide(Self.request) { _ in ContextValue(tagValues: values) }.isAllowed == isAllowed)
     }
 
-    @Test func `a Deny finds its values in any combination, and the explanation shows it`() throws {
+    @Test func `a Deny matches any combination of spellings, and the explanation shows it`() throws {
         let policies = try Self.policies([
             ("Allow", #"{"Null":{"aws:ResourceTag/k":"false"}}"#), ("Deny", #"{"StringEquals":{"aws:ResourceTag/k":"b","aws:RequestTag/l":"c"}}"#),
         ])
@@ -31,7 +31,7 @@ struct TagChoicesTests {
         #expect(policies.decide(Self.request) { _ in .spellings(["a", "b"]) }.isAllowed)
     }
 
-    @Test func `more combinations than are tried refuse the request`() throws {
+    @Test func `a request with too many combinations is refused`() throws {
         let policies = try Self.policies([("Allow", #"{"StringLike":{"aws:RequestTag/k":"*"}}"#)])
         func isAllowed(_ count: Int) -> Bool { policies.decide(Self.request) { _ in .spellings((0..<count).map { "\($0)" }) }.isAllowed }
         #expect(isAllowed(TagChoices.countMax) && !isAllowed(TagChoices.countMax + 1) && !isAllowed(4_000))

@@ -2,9 +2,10 @@ import Testing
 
 @testable import Policies
 
-/// Which actions and resources a statement means (iam.md sections 2.1 to 2.5).
+/// Tests which actions and resources a statement matches (iam.md sections 2.1 to 2.5).
 struct ActionAndResourceTests {
-    /// How the only statement of a policy stands to a request. Documents count as stored, so that it may have what is refused on the way in.
+    /// Returns whether a policy's only statement applies to a request. The document is parsed as stored, so it may
+    /// contain values that a new document may not.
     private static func applicability(
         _ members: String, _ action: String, on resource: ResourceName = Example.secret, use: PolicyUse = .identity,
         _ values: [String: ContextValue] = [:]
@@ -21,11 +22,11 @@ struct ActionAndResourceTests {
         ("s3:*Object", "s3:GetObject", true),
         ("s3:*Object", "s3:GetObjectAcl", false), ("s3:G?tObject", "s3:GetObject", true), ("s3:?GetObject", "s3:GetObject", false),
         ("s3:GetObject", "s3:GetObjectAcl", false),
-        // An empty name, or white space in it, means nothing, whatever is asked.
+        // A pattern whose action name is empty or contains whitespace never matches.
         ("s3:", "s3:", false), ("s3:", "s3:GetObject", false), ("s3:Get Object", "s3:Get Object", false), ("s3:* ", "s3:a ", false),
         ("s3:\\t*", "s3:\ta", false),
     ])
-    func `actions are compared without regard to case`(pattern: String, action: String, isMatch: Bool) throws {
+    func `actions are matched case-insensitively`(pattern: String, action: String, isMatch: Bool) throws {
         let resource = #""Resource":"*""#
         #expect(try Self.applicability(#""Action":"\#(pattern)",\#(resource)"#, action) == (isMatch ? .applies(.caller) : .otherAction))
         #expect(try Self.applicability(#""NotAction":["\#(pattern)"],\#(resource)"#, action) == (isMatch ? .otherAction : .applies(.caller)))
@@ -43,12 +44,12 @@ struct ActionAndResourceTests {
         ("arn:aws:secretsmanager:eu-north-1:*", true), ("arn:aws:secretsmanager:eu-*:secret:prod/db-AbC123", false), ("arn:aws:s3:*:*:*", false),
         ("arn:aws:secretsmanager:eu-north-1:123456789012:secret", false), ("arn:aws:secretsmanager::123456789012:secret:*", false),
     ])
-    func `each field of an ARN is compared by itself`(pattern: String, isMatch: Bool) throws {
+    func `ARN fields are matched separately`(pattern: String, isMatch: Bool) throws {
         #expect(try Self.applicability(#""Action":"*","Resource":"\#(pattern)""#, "a:b") == (isMatch ? .applies(.caller) : .otherResource))
         #expect(try Self.applicability(#""Action":"*","NotResource":"\#(pattern)""#, "a:b") == (isMatch ? .otherResource : .applies(.caller)))
     }
 
-    @Test func `a request's ARN may have capitals in front`() throws {
+    @Test func `a request ARN's partition, service and region are case-insensitive`() throws {
         let secret = Example.resource("arn:AWS:SecretsManager:EU-north-1:123456789012:secret:prod/db-AbC123")
         #expect(secret == Example.secret)
         #expect(secret.account == Example.account)
@@ -56,13 +57,13 @@ struct ActionAndResourceTests {
         #expect(ResourceName(arn: "arn:aws:s3:::b", owner: "1")?.account == "1")
     }
 
-    /// Section 2.3: what a short ARN means in identity and session policies, and on resources.
+    /// Section 2.3: a short ARN matches differently in identity and session policies than in resource policies.
     @Test(arguments: [
         ("arn:aws:secretsmanager", true, false), ("arn:aws:secretsmanager:eu-north-1", true, false), ("arn:aws:secretsmanager:*", true, true),
         ("arn:aws:secretsmanager:*:123456789012", true, true), ("arn:aws:secretsmanager:eu-*:123456789012", true, true),
         ("arn:aws:s3:*", false, false),
     ])
-    func `the fields that a short ARN lacks`(pattern: String, isIdentityMatch: Bool, isResourceMatch: Bool) throws {
+    func `a short ARN matches according to the policy type`(pattern: String, isIdentityMatch: Bool, isResourceMatch: Bool) throws {
         for (use, isMatch) in [
             (.identity, isIdentityMatch), (.session, isIdentityMatch), (.resource, isResourceMatch), (.key, isResourceMatch),
         ] as [(PolicyUse, Bool)] {
@@ -73,7 +74,7 @@ struct ActionAndResourceTests {
     }
 
     /// Section 2.4.
-    @Test func `actions without a resource are allowed by a star alone`() throws {
+    @Test func `actions without a resource match only the plain wildcard`() throws {
         let any = ResourceName.any(in: Example.account)
         for (members, isMatch) in [
             (#""Resource":"*""#, true), (#""Resource":"arn:aws:secretsmanager:*:*:*""#, false), (#""Resource":"arn:*:*:*:*:*""#, false),
@@ -85,7 +86,7 @@ struct ActionAndResourceTests {
     }
 
     /// Section 2.2.
-    @Test func `a variable without a value matches nothing, and no exception`() throws {
+    @Test func `a variable without a value matches nothing, in NotResource too`() throws {
         let pattern = "arn:aws:secretsmanager:*:*:secret:${aws:PrincipalTag/team}/*"
         let values: [String: ContextValue] = ["aws:PrincipalTag/team": "prod"]
         #expect(try Self.applicability(#""Action":"*","Resource":"\#(pattern)""#, "a:b", values) == .applies(.caller))
@@ -94,14 +95,15 @@ struct ActionAndResourceTests {
         #expect(try Self.applicability(#""Action":"*","NotResource":"\#(pattern)""#, "a:b", values) == .otherResource)
         #expect(try Self.applicability(#""Action":"*","NotResource":"\#(pattern)""#, "a:b") == .otherResource)
         #expect(try Self.applicability(#""Action":"*","NotResource":["arn:aws:s3:::b","\#(pattern)"]"#, "a:b") == .otherResource)
-        // Variables count in the last field alone.
+        // Variables are substituted only in the last field.
         let account = "arn:aws:secretsmanager:*:${aws:PrincipalAccount}:secret:*"
         #expect(try Self.applicability(#""Action":"*","Resource":"\#(account)""#, "a:b", ["aws:PrincipalAccount": "123456789012"]) == .otherResource)
     }
 
     @Test(.timeLimit(.minutes(5)))
-    func `the worst wildcards take little time`() throws {
-        // Each pattern is compared in vain at every place of the name. A debug build is some 50 times slower than a release, which is measured.
+    func `worst-case wildcards finish quickly`() throws {
+        // Each pattern is tried and fails at every position of the name. The limit allows for a debug build, which is
+        // about 50 times slower than the release build that is benchmarked.
         let name = String(repeating: "a", count: 512)
         let secret = Example.resource("arn:aws:secretsmanager:eu-north-1:123456789012:secret:\(name)-AbC123")
         let pattern = #""arn:aws:secretsmanager:*:*:*"# + String(repeating: "a", count: 250) + #"b*""#
@@ -110,7 +112,7 @@ struct ActionAndResourceTests {
         let request = Example.request(on: secret)
         let time = ContinuousClock().measure { #expect(!CallerPolicies.none.decide(request, resourcePolicy: policy) { _ in nil }.isAllowed) }
         #expect(time < .milliseconds(1_000))
-        // 1,024 stars, of which only the last is ever taken up again.
+        // The pattern has 1,024 stars, but the matcher backtracks only to the most recent one.
         let stars = Pattern((String(repeating: "*a", count: 1_023) + "*b").utf8, .wildcards)
         #expect(!stars.matches(String(repeating: "a", count: 2_048).utf8.span) { _ in nil })
     }

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Policies
 
-/// Whom a principal means, and how closely (iam.md section 2.6).
+/// Tests which callers a principal matches, and how specifically (iam.md section 2.6).
 struct PrincipalTests {
     private static func match(_ json: String, _ caller: Caller, element: String = "Principal", effect: String = "Deny", hasBoundary: Bool = false)
         throws -> PrincipalMatch?
@@ -33,7 +33,7 @@ struct PrincipalTests {
         (#"{"AWS":"arn:aws:iam::123456789012:user/team/ann"}"#, federated, .session),
         (#"{"AWS":"arn:aws:sts::123456789012:federated-user/x"}"#, federated, .caller),
         (#"{"AWS":"arn:aws:sts::123456789012:federated-user/y"}"#, federated, nil),
-        // Roles: sessions have no path, and the case of the role's name does not count.
+        // Roles: session ARNs have no path, and role names are case-insensitive.
         (#"{"AWS":"arn:aws:iam::123456789012:role/Reader"}"#, Example.session, .session),
         (#"{"AWS":"arn:aws:iam::123456789012:role/some/path/reader"}"#, Example.session, .session),
         (#"{"AWS":"arn:aws:iam::999988887777:role/Reader"}"#, Example.session, nil),
@@ -55,36 +55,36 @@ struct PrincipalTests {
         (#"{"Federated":"arn:aws:iam::123456789012:oidc-provider/idp.example.org"}"#, web, .caller),
         (#"{"Federated":"arn:aws:iam::123456789012:oidc-provider/idp.example.com"}"#, web, nil),
         (#"{"CanonicalUser":"arn:aws:iam::123456789012:user/team/ann"}"#, Example.user, nil),
-        // The closest counts.
+        // The most specific match wins.
         (#"{"AWS":["123456789012","*","arn:aws:iam::123456789012:role/Reader"]}"#, Example.session, .everyone),
         (#"{"AWS":["123456789012","arn:aws:iam::123456789012:user/team/ann"],"Service":"ec2.amazonaws.com"}"#, Example.user, .caller),
     ]
 
     @Test(arguments: rows.indices)
-    func `a principal means some callers`(_ number: Int) throws {
+    func `a principal matches the expected callers`(_ number: Int) throws {
         let (json, caller, match) = Self.rows[number]
         #expect(try Self.match(json, caller) == match)
         #expect(try Self.match(json, caller, effect: "Allow") == match)
-        // Its opposite means all others, and always those with a boundary, if it denies.
+        // `NotPrincipal` matches all other callers. In a Deny it also matches every caller with a boundary.
         #expect(try Self.match(json, caller, element: "NotPrincipal") == (match == nil ? .everyone : nil))
         #expect(try Self.match(json, caller, element: "NotPrincipal", hasBoundary: true) == .everyone)
         #expect(try Self.match(json, caller, element: "NotPrincipal", effect: "Allow", hasBoundary: true) == (match == nil ? .everyone : nil))
     }
 
-    @Test func `a statement without a principal means nobody`() throws {
+    @Test func `a statement without a principal matches nobody`() throws {
         for use in [PolicyUse.resource, .key, .trust] {
             let policy = try Policy(stored: Example.document(Example.statement()), for: use)
             #expect(!CallerPolicies.none.decide(Example.request(.anonymous), resourcePolicy: policy) { _ in nil }.isAllowed)
         }
     }
 
-    @Test func `an exception for everybody but a few is no grant that AWS advises`() {
+    @Test func `an Allow with NotPrincipal is refused`() {
         let document = Example.document(#"{"Effect":"Allow","NotPrincipal":{"AWS":"123456789012"},"Action":"*","Resource":"*"}"#)
         let error = #expect(throws: PolicyError.self) { try Policy(document, for: .resource) }
-        #expect(error?.rule == .allowForOthers)
+        #expect(error?.rule == .allowWithNotPrincipal)
     }
 
-    @Test func `a document tells which accounts it names`() throws {
+    @Test func `a policy lists the accounts of its principals`() throws {
         let principal =
             #"{"AWS":["123456789012","arn:aws:iam::999988887777:root","arn:aws:iam::111122223333:role/a/r","*"],"Service":"ec2.amazonaws.com"}"#
         let policy = try Policy(

@@ -2,9 +2,10 @@ import Testing
 
 @testable import Policies
 
-/// What a document may hold (iam.md section 1), and AWS's sentence for what it may not (iam-api.md 6.4, 7.1, 10.2; behaviour 3.16).
+/// Tests the policy grammar (iam.md section 1) and AWS's messages for invalid documents (iam-api.md 6.4, 7.1, 10.2;
+/// behaviour 3.16).
 struct GrammarTests {
-    /// The members of a statement that every use takes, for changing one at a time.
+    /// Returns a statement that is valid for `use`, with `changes` applied. A nil value removes the member.
     private static func statement(_ use: PolicyUse, _ changes: [String: String?] = [:]) -> String {
         var members = ["Effect": #""Allow""#, "Action": #""secretsmanager:GetSecretValue""#, "Resource": #""*""#]
         if use.hasPrincipals { members["Principal"] = #"{"AWS":"123456789012"}"# }
@@ -23,7 +24,7 @@ struct GrammarTests {
     private static let uses: [PolicyUse] = [.identity, .session, .resource, .key, .trust]
 
     @Test(arguments: uses)
-    func `a good document is taken`(_ use: PolicyUse) throws {
+    func `a valid document is accepted`(_ use: PolicyUse) throws {
         for (changes, version) in [
             ([:], nil), (["Sid": #""One1""#], nil), (["Sid": #""""#], nil), (["Effect": #""Deny""#], nil),
             (
@@ -40,10 +41,10 @@ struct GrammarTests {
         #expect(try Policy(Example.document(Self.statement(use), Self.statement(use)), for: use).statements.count == 2)
     }
 
-    // MARK: Faults of every use
+    // MARK: Errors in all policy types
 
     @Test(arguments: uses)
-    func `a fault of form is refused, also in a stored document`(_ use: PolicyUse) {
+    func `a structural error is refused, even in a stored document`(_ use: PolicyUse) {
         for (json, rule) in [
             ("[]", .malformed(.statement)), (#"{"Version":"2012-10-17"}"#, .missing(.statement)),
             (#"{"Version":"2012-10-17","Statement":[]}"#, .missing(.statement)),
@@ -81,13 +82,13 @@ struct GrammarTests {
     }
 
     @Test(arguments: uses)
-    func `what has a meaning is refused on the way in only`(_ use: PolicyUse) throws {
+    func `a document that can still be evaluated is refused only when new, not when stored`(_ use: PolicyUse) throws {
         let statements = Array(repeating: Self.statement(use, ["Effect": #""Deny""#]), count: 101).joined(separator: ",")
         let values = Array(repeating: #""sts:AssumeRole""#, count: 501).joined(separator: ",")
         for (json, rule) in [
-            (Example.document(statements), .tooMuch(.statements)), (Self.document(use, ["Action": "[\(values)]"]), .tooMuch(.values)),
+            (Example.document(statements), .limitExceeded(.statements)), (Self.document(use, ["Action": "[\(values)]"]), .limitExceeded(.values)),
             (Self.document(use, ["Condition": "{\"StringEquals\":{\"aws:a\":\"\u{20AC}\"}}"]), .forbiddenCharacter),
-            (Self.document(use, ["Condition": #"{"StringLike":{"aws:a":"\#(String(repeating: "*a", count: 1_025))"}}"#]), .tooMuch(.patternBytes)),
+            (Self.document(use, ["Condition": #"{"StringLike":{"aws:a":"\#(String(repeating: "*a", count: 1_025))"}}"#]), .limitExceeded(.patternBytes)),
             (Example.document(Self.statement(use, ["Sid": #""A""#]), Self.statement(use, ["Sid": #""A""#])), .repeatedSid),
             (Self.document(use, ["Action": nil]), .missing(.action)),
         ] as [(String, PolicyError.Rule)] {
@@ -102,7 +103,7 @@ struct GrammarTests {
         }
     }
 
-    @Test func `a document that is too long is not read at all`() throws {
+    @Test func `an overlong document is refused without being parsed`() throws {
         for (use, characterCountMax) in [(PolicyUse.resource, 20_480), (.identity, 131_072), (.trust, 131_072)] {
             let document = Self.document(use)
             _ = try Policy(document + String(repeating: " ", count: characterCountMax - document.count), for: use)
@@ -112,7 +113,7 @@ struct GrammarTests {
         }
     }
 
-    // MARK: Sentences
+    // MARK: Error messages
 
     @Test(
         arguments: [
@@ -132,18 +133,18 @@ struct GrammarTests {
                 ["Action": #""s3:""#],
                 #"Syntax errors in policy. Statement 1: "s3:" is not valid. Action must be one or more strings of the form service:action."#
             ),
-            // Of several faults the one that AWS looks for first.
+            // With several errors, the one that AWS checks first is reported.
             (["Resource": nil, "Action": #""a:b:c""#], "Actions/Condition can contain only one colon."),
             (["Resource": #""x""#, "Action": nil], "Policy statement must contain actions."),
             (["Action": #""Get""#, "Resource": #""x""#], #"Resource x must be in ARN format or "*"."#),
             (["Principal": #""*""#, "Action": nil], "Policy document should not specify a principal."),
         ] as [([String: String?], String)])
-    func `identity policies are refused in IAM's words`(changes: [String: String?], message: String) {
+    func `identity policies are refused with IAM's messages`(changes: [String: String?], message: String) {
         let error = #expect(throws: PolicyError.self) { try Policy(Self.document(.identity, changes), for: .identity) }
         #expect(error?.message == message)
     }
 
-    @Test func `identity policies are of the newer version`() throws {
+    @Test func `identity policies require version 2012-10-17`() throws {
         for text in [#"{"Statement":\#(Self.statement(.identity))}"#, Example.document(Self.statement(.identity), version: "2008-10-17")] {
             let error = #expect(throws: PolicyError.self) { try Policy(text, for: .identity) }
             #expect(error?.message == "Policy document must be version 2012-10-17 or greater.")
@@ -165,12 +166,12 @@ struct GrammarTests {
                 #"Invalid principal in policy: "AWS":"arn:aws:iam::123456789012:group/g""#
             ),
         ] as [([String: String?], String)])
-    func `trust policies are refused in IAM's words`(changes: [String: String?], message: String) {
+    func `trust policies are refused with IAM's messages`(changes: [String: String?], message: String) {
         let error = #expect(throws: PolicyError.self) { try Policy(Self.document(.trust, changes), for: .trust) }
         #expect(error?.message == message)
     }
 
-    @Test func `a trust policy may speak of all ways into a role`() throws {
+    @Test func `a trust policy may name every action for assuming a role`() throws {
         let actions = #"["sts:AssumeRole","sts:AssumeRoleWithWebIdentity","sts:AssumeRoleWithSAML","sts:TagSession","sts:SetSourceIdentity"]"#
         _ = try Policy(Self.document(.trust, ["Action": actions, "Principal": #"{"Service":"ec2.amazonaws.com"}"#]), for: .trust)
         #expect(throws: PolicyError.self) { try Policy("x", for: .trust) }
@@ -181,7 +182,7 @@ struct GrammarTests {
         arguments: [
             (["Action": nil], "Missing required field Action"), (["Resource": #""arn:aws:s3""#], "The following resources are invalid : arn:aws:s3"),
         ] as [([String: String?], String)])
-    func `session policies are refused in the words of STS`(changes: [String: String?], message: String) {
+    func `session policies are refused with STS's messages`(changes: [String: String?], message: String) {
         let error = #expect(throws: PolicyError.self) { try Policy(Self.document(.session, changes), for: .session) }
         #expect(error?.message == message)
     }
@@ -195,7 +196,7 @@ struct GrammarTests {
             ["Resource": #""arn:aws:secretsmanager:us-east-1""#], ["Resource": #""arn:aws:secrets*:us-east-1:1:secret:x""#],
             ["Sid": #""with blank""#],
         ] as [[String: String?]])
-    func `policies on secrets are refused in the words of Secrets Manager`(_ changes: [String: String?]) {
+    func `secret policies are refused with Secrets Manager's message`(_ changes: [String: String?]) {
         let error = #expect(throws: PolicyError.self) { try Policy(Self.document(.resource, changes), for: .resource) }
         #expect(error?.message.hasPrefix("This resource policy contains a syntax error. Statement 1: ") == true)
     }
@@ -204,14 +205,14 @@ struct GrammarTests {
         "arn:aws:iam::123456789012:user/*", "arn:aws:iam::123456789012:user/", "arn:aws:iam::1234:root", "arn:aws:iam::123456789012:group/g", "root",
         "12345678901", "arn:aws:s3::123456789012:root", "arn:aws:iam:us-east-1:123456789012:root", "AIDAEXAMPLE", "arn:aws:sts::123456789012:root",
     ])
-    func `a principal that nobody can be has a sentence of its own`(_ principal: String) throws {
+    func `an invalid principal has its own message`(_ principal: String) throws {
         let document = Self.document(.resource, ["Principal": "{\"AWS\":\"\(principal)\"}"])
         let error = #expect(throws: PolicyError.self) { try Policy(document, for: .resource) }
         #expect(error?.message == "This resource policy contains an unsupported principal.")
         _ = try Policy(stored: document, for: .resource)
     }
 
-    @Test func `errors repeat little of a document`() {
+    @Test func `errors quote only the start of a long value`() {
         let error = #expect(throws: PolicyError.self) {
             try Policy(Self.document(.identity, ["Resource": "\"\(String(repeating: "x", count: 2_000))\""]), for: .identity)
         }

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Policies
 
-/// Whatever a document and a request hold, there is an answer: a trap would take the node with it.
+/// Every document and request must yield a result, because a trap would crash the node.
 struct HostileDocumentTests {
     private static let condition =
         #"{"StringLike":{"aws:a":["*a${aws:username}b*${aws:PrincipalTag/a}","é?"]},"ArnLike":{"aws:a":"arn:aws:*:${aws:username}::*:x"},"#
@@ -25,8 +25,9 @@ struct HostileDocumentTests {
         "", "*", "arn:", "arn:::::", "arn:aws:s3:::x", "é", "aé?*", "10.0.0.1", "::", "1e999", "-", "2026-12-23T", "\u{0}", "𝄞ß",
     ]
 
-    /// Bytes of the text in other places, and those that mean something in between.
-    private static func changed(_ document: String, _ generator: inout SplitMix) -> String {
+    /// Returns the document with up to three random edits: characters are swapped, deleted, or replaced by or
+    /// interleaved with syntax characters.
+    private static func mutated(_ document: String, _ generator: inout SplitMix) -> String {
         var characters = Array(document)
         for _ in 0..<Int.random(in: 0...3, using: &generator) {
             let position = Int.random(in: characters.indices, using: &generator)
@@ -41,14 +42,14 @@ struct HostileDocumentTests {
     }
 
     @Test(arguments: sampled(1...4))
-    func `every document and every request has an answer`(seed: UInt64) throws {
+    func `mutated documents and odd requests never trap`(seed: UInt64) throws {
         var generator = SplitMix(seed: seed)
         var readCount = 0
         for _ in 0..<150 {
-            let document = Self.changed(Self.documents.randomElement(using: &generator) ?? "", &generator)
+            let document = Self.mutated(Self.documents.randomElement(using: &generator) ?? "", &generator)
             for use in [PolicyUse.identity, .resource, .trust] {
                 _ = try? Policy(document, for: use) // most are refused
-                guard let policy = try? Policy(stored: document, for: use) else { continue } // some have no meaning
+                guard let policy = try? Policy(stored: document, for: use) else { continue } // some cannot be parsed at all
                 readCount += 1
                 _ = policy.isPublic
                 let value = Self.texts.randomElement(using: &generator) ?? ""
@@ -60,6 +61,6 @@ struct HostileDocumentTests {
                 }
             }
         }
-        #expect(readCount > 100, "many have a meaning")
+        #expect(readCount > 100, "many documents are still readable")
     }
 }

@@ -2,13 +2,13 @@ import Testing
 
 @testable import Policies
 
-/// The stored text (iam.md section 1).
+/// Tests operations on a policy's stored text (iam.md section 1).
 struct PolicyTextTests {
     private static let ids = ["arn:aws:iam::123456789012:user/ann": "AIDAANN", "arn:aws:iam::123456789012:role/a\"b\\c": "AROAODD", "é": "x"]
 
     @Test(arguments: [
         (#"{"Statement":{"Principal":{"AWS":"arn:aws:iam::123456789012:user/ann"}}}"#, #"{"Statement":{"Principal":{"AWS":"AIDAANN"}}}"#),
-        // Only principals of AWS, and only those that have another name; every blank stays.
+        // Only `AWS` principals that have a replacement are changed; all whitespace is kept.
         (
             #" { "Id":"arn:aws:iam::123456789012:user/ann", "Statement" : [ {"Sid":"é","Principal": { "Service":"é", "AWS" : [ "*" ,"arn:aws:iam::123456789012:user/ann","é"] }},"#
                 + "\n"
@@ -17,17 +17,17 @@ struct PolicyTextTests {
                 + "\n"
                 + #"{"NotPrincipal":{"AWS":"AROAODD"},"Condition":{"StringEquals":{"AWS":"é","Principal":["é"]}}}]} "#
         ),
-        // However it is written.
+        // Escaped names and values are recognized too.
         (#"{"St\u0061tement":{"\u0050rincipal":{"A\u0057S":"\u00e9"}}}"#, #"{"St\u0061tement":{"\u0050rincipal":{"A\u0057S":"x"}}}"#),
         (#"{"Statement":{"Principal":"*"}}"#, #"{"Statement":{"Principal":"*"}}"#), (#"{"Principal":{"AWS":"é"}}"#, #"{"Principal":{"AWS":"é"}}"#),
         (#"{"Statement":{"Principal":{"AWS":"é"}}"#, #"{"Statement":{"Principal":{"AWS":"é"}}"#), ("é", "é"), ("", ""),
     ])
-    func `principals get other names, and nothing else changes`(document: String, expected: String) {
+    func `principals are replaced, and nothing else changes`(document: String, expected: String) {
         let result = PolicyText.replacingPrincipals(in: document) { Self.ids[$0] }
         #expect(Array(result.utf8) == Array(expected.utf8))
     }
 
-    @Test func `the way back gives the same document`() {
+    @Test func `reversing the replacement restores the document`() {
         let document = #"{"Statement":[{"Principal":{"AWS":["arn:aws:iam::123456789012:role/a\"b\\c","arn:aws:iam::123456789012:user/ann"]}}]}"#
         let names = Dictionary(uniqueKeysWithValues: Self.ids.map { ($1, $0) })
         let stored = PolicyText.replacingPrincipals(in: document) { Self.ids[$0] }
@@ -38,7 +38,7 @@ struct PolicyTextTests {
         #expect(odd == #"{"Statement":[{"Principal":{"AWS":["\u0001\u001f","\u0001\u001f"]}}]}"#)
     }
 
-    @Test func `who does not know a principal can throw`() {
+    @Test func `the replacement closure can throw`() {
         struct Unknown: Error, Equatable { let name: String }
         #expect(throws: Unknown(name: "a")) {
             try PolicyText.replacingPrincipals(in: #"{"Statement":{"Principal":{"AWS":["a","b"]}}}"#) { name throws(Unknown) in
@@ -47,7 +47,7 @@ struct PolicyTextTests {
         }
     }
 
-    @Test func `quotas count no white space`() {
+    @Test func `quotas exclude whitespace`() {
         #expect(PolicyText.countedCharacters(of: " {\t\"a b\":\r\n\"é\"} ") == 10)
     }
 }

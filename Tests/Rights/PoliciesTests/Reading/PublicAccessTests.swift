@@ -2,7 +2,7 @@ import Testing
 
 @testable import Policies
 
-/// Which policies on a secret let in everybody (iam.md section 7, behaviour 3.16).
+/// Tests which secret policies count as public (iam.md section 7, behaviour 3.16).
 struct PublicAccessTests {
     static let rows: [(condition: String?, isPublic: Bool)] = [
         (nil, true), (#"{"StringEquals":{"aws:PrincipalOrgID":"o-1"}}"#, false), (#"{"StringEquals":{"AWS:principalorgid":"o-1"}}"#, false),
@@ -21,26 +21,26 @@ struct PublicAccessTests {
         (#"{"StringEquals":{"aws:PrincipalOrgID":[]}}"#, true),
         // Recorded on AWS.
         (#"{"StringEquals":{"aws:PrincipalAccount":"123456789012"}}"#, false), (#"{"StringEquals":{"aws:Referer":"https://example.org"}}"#, true),
-        // Anybody can have an account, and a role in it.
+        // Anybody can create an account with a role of that name.
         (#"{"ArnLike":{"aws:PrincipalArn":"arn:aws:iam::*:role/reader"}}"#, true), (#"{"StringLike":{"aws:PrincipalArn":"arn:*"}}"#, true),
         (#"{"StringLike":{"aws:PrincipalAccount":"1*"}}"#, true), (#"{"ArnLike":{"aws:SourceArn":"arn:aws:s3:::b*"}}"#, true),
         (#"{"ArnEquals":{"aws:SourceArn":"arn:aws:s3:::b"}}"#, false),
         (#"{"StringLike":{"aws:userid":"AROAREADER:*"}}"#, false), (#"{"StringLike":{"aws:userid":"AROA*"}}"#, true),
         (#"{"NumericEquals":{"aws:PrincipalAccount":"123456789012"}}"#, false), (#"{"NumericGreaterThan":{"aws:PrincipalAccount":"1"}}"#, true),
-        // One that pins is enough.
+        // One condition that pins the caller is enough.
         (#"{"Bool":{"aws:SecureTransport":"true"},"StringEquals":{"aws:SourceVpc":"vpc-1"}}"#, false),
     ]
 
     @Test(arguments: rows.indices)
-    func `only a fixed caller keeps an open principal from being public`(_ number: Int) throws {
+    func `a wildcard principal is public unless a condition pins the caller`(_ number: Int) throws {
         let (condition, isPublic) = Self.rows[number]
-        func judge(_ principal: String, _ effect: String = "Allow") throws -> Bool {
+        func allowsPublic(_ principal: String, _ effect: String = "Allow") throws -> Bool {
             try Policy(Example.document(Example.statement(effect, principal: principal, condition: condition)), for: .resource).isPublic
         }
-        #expect(try judge(#""*""#) == isPublic)
-        #expect(try judge(#"{"AWS":["123456789012","*"]}"#) == isPublic)
-        #expect(try !judge(#""*""#, "Deny"))
-        #expect(try !judge(#"{"AWS":"123456789012"}"#))
+        #expect(try allowsPublic(#""*""#) == isPublic)
+        #expect(try allowsPublic(#"{"AWS":["123456789012","*"]}"#) == isPublic)
+        #expect(try !allowsPublic(#""*""#, "Deny"))
+        #expect(try !allowsPublic(#"{"AWS":"123456789012"}"#))
         let exception = Example.document(
             #"{"Effect":"Allow","NotPrincipal":{"AWS":"123456789012"},"Action":"*","Resource":"*","Condition":\#(condition ?? "{}")}"#)
         #expect(try Policy(stored: exception, for: .resource).isPublic == isPublic)

@@ -23,7 +23,7 @@ struct TrustExposureTests {
         #expect(try exposure(statement("Allow", Self.token, Self.own, condition)) == .allSubjects(Self.own))
     }
 
-    @Test func `any claim that selects subjects closes a provider, also in a Deny`() throws {
+    @Test func `a claim that selects subjects restricts a provider, even in a Deny`() throws {
         #expect(try exposure(statement("Allow", Self.token, Self.own, #""StringLike":{"id.example.org:team":"a*"}"#)) == nil)
         let open = statement("Allow", Self.token, Self.own)
         #expect(try exposure(open, statement("Deny", Self.token, Self.own, #""StringNotEquals":{"id.example.org:sub":"app"}"#)) == nil)
@@ -34,10 +34,10 @@ struct TrustExposureTests {
         func condition(_ subject: String) -> String { #""StringLike":{"\#(Self.github):sub":"\#(subject)"}"# }
         #expect(try exposure(statement("Allow", Self.token, Self.github, condition("repo:acme/*"))) == nil)
         let open = statement("Allow", Self.token, Self.github, condition("repo:acme*"))
-        #expect(try exposure(statement("Allow", Self.token, Self.own), open) == .publicIssuer(Self.github), "the worst counts")
+        #expect(try exposure(statement("Allow", Self.token, Self.own), open) == .publicIssuer(Self.github), "the worst exposure is reported")
     }
 
-    @Test func `a wildcard principal lets in all accounts or all issuers`() throws {
+    @Test func `a wildcard principal admits all accounts or all issuers`() throws {
         #expect(try exposure(statement("Allow", Self.key, nil)) == .allAccounts)
         #expect(try exposure(statement("Allow", Self.token, nil)) == .allIssuers)
         #expect(try exposure(statement("Allow", Self.key, nil, #""StringEquals":{"aws:PrincipalAccount":"123456789012"}"#)) == nil)

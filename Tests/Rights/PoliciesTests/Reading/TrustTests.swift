@@ -6,8 +6,8 @@ struct TrustTests {
     private static let github = "token.actions.githubusercontent.com"
     private static let providers = "arn:aws:iam::123456789012:oidc-provider/"
 
-    /// The rule that an `Allow` for that principal breaks.
-    private func flaw(_ principal: String, _ condition: String) -> PolicyError.Rule? {
+    /// Returns the rule broken by an `Allow` with this principal and condition, or nil.
+    private func brokenRule(_ principal: String, _ condition: String) -> PolicyError.Rule? {
         let document = Example.document(
             #"{"Effect":"Allow","Principal":\#(principal),"Action":"sts:AssumeRoleWithWebIdentity","Condition":\#(condition)}"#)
         #expect(throws: Never.self) { try Policy(stored: document, for: .trust) }
@@ -31,35 +31,35 @@ struct TrustTests {
             ("accounts.google.com", "StringLike", "email", "ann@*", false), ("accounts.google.com", "StringEquals", "aud", "1070", true),
             ("accounts.google.com", "StringEquals", "aud", "1070.apps.googleusercontent.com", false),
         ] as [(String, String, String, String, Bool)])
-    func `a public issuer needs a condition that fixes the owner`(row: (String, String, String, String, Bool)) {
+    func `a public issuer needs a condition that pins the owner`(row: (String, String, String, String, Bool)) {
         let (issuer, comparison, claim, value, isAccepted) = row
-        let rule = flaw(#"{"Federated":"\#(Self.providers)\#(issuer)"}"#, #"{"\#(comparison)":{"\#(issuer):\#(claim)":["\#(value)"]}}"#)
+        let rule = brokenRule(#"{"Federated":"\#(Self.providers)\#(issuer)"}"#, #"{"\#(comparison)":{"\#(issuer):\#(claim)":["\#(value)"]}}"#)
         if case .openToPublic? = rule { #expect(!isAccepted) } else { #expect(isAccepted && rule == nil) }
     }
 
-    @Test func `everybody includes the public issuers`() {
+    @Test func `a wildcard principal includes public issuers, so it needs a restricting condition`() {
         for key in ["aws:PrincipalAccount", "sts:ExternalId", "idp.example.org:sub", "gitlab.com:project_id"] {
-            #expect(flaw(#""*""#, #"{"StringEquals":{"\#(key)":"1"}}"#) == nil)
-            #expect(flaw(#""*""#, #"{"StringNotEquals":{"\#(key)":"1"}}"#) == .openToAllIssuers)
+            #expect(brokenRule(#""*""#, #"{"StringEquals":{"\#(key)":"1"}}"#) == nil)
+            #expect(brokenRule(#""*""#, #"{"StringNotEquals":{"\#(key)":"1"}}"#) == .openToAllIssuers)
         }
         for key in ["sts:RoleSessionName", "gitlab.com:aud", "aws:RequestTag/team"] {
-            #expect(flaw(#"{"AWS":"*"}"#, #"{"StringEquals":{"\#(key)":"1"}}"#) == .openToAllIssuers)
+            #expect(brokenRule(#"{"AWS":"*"}"#, #"{"StringEquals":{"\#(key)":"1"}}"#) == .openToAllIssuers)
         }
     }
 
-    @Test func `a key asks for a claim of one issuer only`() {
+    @Test func `a condition key refers to a claim of one issuer only`() {
         for (issuer, key, claim) in [
             ("h.org/T/", "h.org/t:Ref", "ref"), ("h.org/t", "H.org:443/t/:ref", "ref"), ("h.org", "h.org:443:ref", "ref"),
             ("h.org", "h.org:2fa", "2fa"), ("h.org", "h.org:custom:team", "custom:team"), ("h.org:8443", "h.org:8443:ref", "ref"),
             ("h.org", "h.org:8443:ref", nil), ("h.org", "h.org:8443/t:ref", nil), ("h.org:8443", "h.org:ref", nil), ("h.org", "h.org/t:ref", nil),
             ("kms", "kms:ViaService", nil), ("kms", "kms:sub", "sub"), ("dex", "dex:ref", "ref"),
         ] as [(String, String, String?)] {
-            #expect(Issuer(url: "https://\(issuer)")?.claim(askedBy: ConditionKey(key)) == claim, "\(issuer) \(key)")
+            #expect(Issuer(url: "https://\(issuer)")?.claim(referencedBy: ConditionKey(key)) == claim, "\(issuer) \(key)")
         }
         for port in [":", ":0", ":080", ":+80", ":65536", ":1:2"] { #expect(Issuer(url: "https://h.org\(port)") == nil) }
     }
 
-    @Test func `a provider of another account or path is another provider`() {
+    @Test func `providers with different accounts or paths are distinct`() {
         let arn = Self.providers + "h.org/t/"
         #expect(Issuer.isProvider(arn, namedBy: Self.providers + "h.org/t"))
         for other in [Self.providers + "h.org/T", Self.providers + "h.org", "arn:aws:iam::999988887777:oidc-provider/h.org/t/"] {

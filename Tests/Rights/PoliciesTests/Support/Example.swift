@@ -1,6 +1,6 @@
 @testable import Policies
 
-/// The people, places and documents of these tests.
+/// Example callers, resources and documents for these tests.
 enum Example {
     static let account = "123456789012"
     static let otherAccount = "999988887777"
@@ -9,9 +9,9 @@ enum Example {
     static let read = Action("secretsmanager:GetSecretValue")
 
     static let user = Caller.identity(arn: "arn:aws:iam::123456789012:user/team/ann", id: "AIDAANNANNANNANNANNAN")
-    static let stranger = Caller.identity(arn: "arn:aws:iam::999988887777:user/eve", id: "AIDAEVEEVEEVEEVEEVEEV")
+    static let foreignUser = Caller.identity(arn: "arn:aws:iam::999988887777:user/eve", id: "AIDAEVEEVEEVEEVEEVEEV")
     static let session = Caller.roleSession(arn: "arn:aws:sts::123456789012:assumed-role/Reader/s1", roleID: "AROAREADERREADERREADE")
-    static let strangeSession = Caller.roleSession(arn: "arn:aws:sts::999988887777:assumed-role/Reader/s1", roleID: "AROAOTHEROTHEROTHEROT")
+    static let foreignSession = Caller.roleSession(arn: "arn:aws:sts::999988887777:assumed-role/Reader/s1", roleID: "AROAOTHEROTHEROTHEROT")
     static let root = Caller.root(of: account)
 
     static func resource(_ arn: String) -> ResourceName {
@@ -23,12 +23,12 @@ enum Example {
         AccessRequest(caller: caller, action: action, resource: resource)
     }
 
-    /// A document of these statements.
+    /// Returns a document with these statements.
     static func document(_ statements: String..., version: String = "2012-10-17") -> String {
         #"{"Version":"\#(version)","Statement":[\#(statements.joined(separator: ","))]}"#
     }
 
-    /// A statement; each part but the effect is JSON.
+    /// Returns a statement. Every argument except `effect` is JSON.
     static func statement(
         _ effect: String = "Allow", principal: String? = nil, action: String = #""*""#, resource: String = #""*""#, condition: String? = nil
     ) -> String {
@@ -39,7 +39,7 @@ enum Example {
     }
 }
 
-/// A context out of a table; keys are read as in policies.
+/// Builds a request context from a dictionary. Keys are parsed as in policies.
 func context(_ values: [String: ContextValue]) -> (ConditionKey) -> ContextValue? {
     let table = Dictionary(values.map { (ConditionKey($0.key), $0.value) }) { first, _ in first }
     return { table[$0] }

@@ -1,6 +1,6 @@
 @testable import Policies
 
-// The parts of a decision, each with a budget of its own.
+// Overloads that evaluate parts of a decision, each with its own unlimited step budget.
 
 extension Pattern {
     func matches(_ text: Span<UInt8>, _ context: RequestContext) -> Bool { matches(text, context, StepBudget(.max)) }
@@ -17,5 +17,5 @@ extension Statement {
 }
 
 extension PolicySet {
-    func findings(on request: AccessRequest, _ context: RequestContext) -> Findings { findings(on: request, context, StepBudget(.max)) }
+    func findings(on request: AccessRequest, _ context: RequestContext) -> StatementMatches { matchingStatements(on: request, context, StepBudget(.max)) }
 }

@@ -8,10 +8,10 @@ import { ago, badge, card, count, facts, rowActions, table, time } from "../ui/l
 import { attempt } from "../ui/problem.js";
 import { hiddenValue, revealer } from "../ui/reveal.js";
 
-/** The age from which audits usually want a key replaced. */
+/** The age in days at which security audits usually require a key to be replaced. */
 const OLD_DAYS = 90;
 
-/** Each with its `AccessKeyLastUsed`, if the caller may see that. */
+/** Returns the user's access keys, each with `AccessKeyLastUsed` if the caller may read it. */
 export async function keysOf(UserName) {
   const withUse = async (key) => ({ ...key, ...(await ifAllowed(iam("GetAccessKeyLastUsed", { AccessKeyId: key.AccessKeyId }))) });
   return Promise.all((await all(iam, "ListAccessKeys", "AccessKeyMetadata", { UserName })).map(withUse));

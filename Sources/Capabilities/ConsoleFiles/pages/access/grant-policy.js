@@ -1,15 +1,21 @@
-// The policy of a grant, byte for byte as `conclave access grant` writes it (SecretGrant.swift, which has the reasons).
+// Builds a grant's policy, byte for byte as `conclave access grant` does. SecretGrant.swift explains the design.
 
 import { ownARN } from "../api/session.js";
 import { VERSION } from "./policy-text.js";
 
 const VARIABLE = /\$\{([^}]*)\}/g;
-/** With a variable that a request sets, the holder of a grant could choose its secrets. */
+/**
+ * The policy variables allowed in a pattern: only those that identify the caller. A variable set by the request would
+ * let the grantee choose which secrets the grant covers.
+ */
 const OF_CALLER = /^aws:(username|userid|SourceIdentity|PrincipalTag\/[\w/+=.@!-]+)$/i;
 
 export const PATTERN_HINT = "A name, or a pattern such as prod/shop/*. It matches whole names, in every region.";
 
-/** The last field of their ARNs ends with six random characters, so that no wildcard of the pattern matches a part of them. */
+/**
+ * Validates a name pattern and returns its ARN pattern. A secret's ARN ends in six random characters, which the result
+ * matches explicitly so that the pattern's wildcards cannot match them.
+ */
 export function secretsARN(pattern) {
   if (/^(arn|ssm):/.test(pattern)) throw new Error("Give the name of a secret, not an ARN or a parameter.");
   if (pattern.endsWith("/")) throw new Error(`For the secrets in that folder, write ${pattern}*`);
@@ -22,7 +28,7 @@ export function secretsARN(pattern) {
   return ownARN("secretsmanager", "*", `secret:${pattern}-??????`);
 }
 
-/** `access`: "read" or "write". */
+/** Returns a grant's policy statements. `access` is "read" or "write". */
 export function grantStatements(access, pattern) {
   const Resource = secretsARN(pattern);
   const allow = (actions, Condition) => ({ Effect: "Allow", Action: actions.map((name) => `secretsmanager:${name}`), Resource, Condition });
@@ -54,7 +60,7 @@ export async function grantName(access, pattern) {
   return ["conclave", access, words, hex].filter(Boolean).join("-");
 }
 
-/** `{ access, pattern }` if the text is exactly a grant's policy. */
+/** Returns `{ access, pattern }` if the text is exactly a grant's policy; otherwise undefined. */
 export function grantIn(text) {
   try {
     const policy = JSON.parse(text);

@@ -1,4 +1,4 @@
-// Granting access to secrets. Each grant is a policy of its own, so no other statement is read and written back.
+// Grants access to secrets. Each grant is a separate policy, so no existing statement is read and written back.
 
 import { missingRight } from "../api/rights.js";
 import { iam, unless } from "../api/services.js";
@@ -17,7 +17,7 @@ const LEVELS = { read: "Read", write: "Read and write" };
 
 const needsFor = (kind, arn) => [`Put${kind}Policy`, `Get${kind}Policy`, `ListAttached${kind}Policies`].map((name) => [`iam:${name}`, arn]);
 
-/** An inline policy while there is room, and after that a managed one. */
+/** Stores the grant as an inline policy, or as a managed policy once the inline quota is exhausted. */
 async function grant(kind, name, access, pattern) {
   if (kind === "Role" && /\$\{aws:username\}/i.test(pattern)) {
     throw new Error("Sessions of a role have no ${aws:username}. For the person who signs in, use ${aws:SourceIdentity}.");
@@ -39,14 +39,17 @@ async function grant(kind, name, access, pattern) {
   const isNew = await unless("EntityAlreadyExists", iam("CreatePolicy", { PolicyName, PolicyDocument }));
   if (!isNew) requireUnchanged(await managedText(PolicyArn));
   return iam(`Attach${kind}Policy`, { ...who, PolicyArn }).catch(async (error) => {
-    // A policy that stays behind allows nothing.
+    // Cleanup is best effort: a leftover unattached policy grants nothing.
     if (isNew) await iam("DeletePolicy", { PolicyArn }).catch(() => {});
     if (error.code !== "LimitExceeded") throw error;
     throw new Error(`${name} has no room for another policy. Remove some grants, and grant a pattern that covers them.`);
   });
 }
 
-/** `holder`: `element`, and `read` for its kind and name. `patterns`: those to offer; the first is filled in. */
+/**
+ * Opens the grant dialog. `holder` has an optional `element`, and `read`, which returns the grantee's kind and name.
+ * `patterns` are the suggestions; the first is prefilled.
+ */
 function askForGrant(title, holder, patterns) {
   const [access, pattern] = [select(LEVELS), input({ required: true, value: patterns[0] })];
   const preview = h("div");
@@ -88,18 +91,18 @@ function holderChooser(kinds) {
   return { element: h(".field.stack", h(".columns", field("Grant to", kind), place), hint), read: () => [kind.value, name.value.trim()] };
 }
 
-/** For the page of a secret. It offers the kinds of holders to whom the caller may grant. */
+/** Returns the grant button for a secret's page. It offers only the kinds of grantee that the caller may grant to. */
 export async function grantSecretButton(name) {
   const missing = await Promise.all(KINDS.map((kind) => missingRight(needsFor(kind))));
   const kinds = KINDS.filter((_, index) => !missing[index]);
   const folders = [...name.matchAll(/\//g)].map(({ index }) => `${name.slice(0, index)}/*`).reverse();
-  // No pattern ends with a slash, but a name may.
+  // A secret's name may end with a slash, but a pattern may not.
   const patterns = name.endsWith("/") ? ["", ...folders] : [name, ...folders];
   const open = () => askForGrant("Grant access", holderChooser(kinds), patterns);
   return button("Grant access", open, { tone: "primary", needs: needsFor(kinds[0] ?? KINDS[0]) });
 }
 
-/** For the page of a user, group or role. */
+/** Returns the grant button for the page of a user, group or role. */
 export function grantHolderButton({ kind, name, arn }) {
   const open = () => askForGrant(`Grant access to ${name}`, { read: () => [kind, name] }, []);
   return button("Grant access", open, { tone: "primary", needs: needsFor(kind, arn) });

@@ -1,16 +1,18 @@
-// JSON with the place of each part. JSON.parse tells no line, takes a name twice, and rewrites numbers.
+// A JSON parser that keeps source offsets. JSON.parse reports no line numbers, accepts duplicate keys, and rewrites
+// numbers.
 
 const TOKEN = /[ \t\r\n]+|"(?:[^"\\\n]|\\.)*"?|[{}[\],:]|[^ \t\r\n"{}[\],:]+/g;
 const DEPTH_MAX = 32;
 
-/** `{ raw, at }` for each part of any text, white space included. */
+/** Splits any text, valid JSON or not, into `{ raw, at }` tokens, including white space. */
 export const tokens = (text) => Array.from(text.matchAll(TOKEN), (match) => ({ raw: match[0], at: match.index }));
 export const isSpace = ({ raw }) => /^[ \t\r\n]/.test(raw);
 export const lineAt = (text, offset) => text.slice(0, offset).split("\n").length;
 
 /**
- * A tree of `{ at, raw }`. A list has `items`, and an object has `members`, each with its `key`; both have the `end` bracket's offset.
- * Other nodes have a `value`. A syntax error has the offset `at`.
+ * Parses the text into a tree of `{ at, raw }` nodes. An array has `items`; an object has `members`, each with its
+ * `key`. Both have `end`, the offset of the closing bracket. Other nodes have a `value`. A thrown syntax error has its
+ * offset in `at`.
  */
 export function parse(text) {
   const parts = tokens(text).filter((token) => !isSpace(token));
@@ -71,5 +73,5 @@ function write(node, indent) {
   return `${node.raw}${lines.join(",")}${lines.length ? `\n${indent}` : ""}${closing}`;
 }
 
-/** It changes only white space. */
+/** Pretty-prints JSON, changing only white space. */
 export const indented = (text) => write(parse(text), "");

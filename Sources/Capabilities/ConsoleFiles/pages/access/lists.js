@@ -1,4 +1,4 @@
-// The users, groups, roles and policies of the account, and who is signed in.
+// Lists the account's users, groups, roles, policies and sign-in sessions.
 
 import { iam } from "../api/services.js";
 import { session } from "../api/session.js";
@@ -16,7 +16,7 @@ import { matches, searchable } from "./search.js";
 import { sessionsCard } from "./sessions.js";
 import { usersTable } from "./users.js";
 
-/** `one` and `many` are also parts of the names of IAM's operations and members. */
+/** `one` and `many` are also used to build the names of IAM operations and members. */
 const KINDS = {
   users: { one: "User", many: "Users", about: "A user is a person or a program with access keys of its own." },
   groups: { one: "Group", many: "Groups", about: "A group gives its policies to all of its users." },

@@ -1,4 +1,4 @@
-// Policies: those that somebody has, and the page of a managed one.
+// The policies of a user, group or role, and the page of a managed policy.
 
 import { all, iam, ifAllowed } from "../api/services.js";
 import { accountOf } from "../api/session.js";
@@ -22,7 +22,10 @@ function removal(label, name, consequence, change, { needs, next }) {
   return button(label, () => ask(question), { of: name, tone: "bad", needs });
 }
 
-/** A holder has a `kind` (User, Group or Role), a `name`, and an `arn` if the caller may see it. `verb` is Put, Get, Attach and so on. */
+/**
+ * Calls an IAM policy operation on a holder; `verb` is Put, Get, Attach and so on. A holder has a `kind` (User, Group
+ * or Role), a `name`, and an `arn` if the caller may see it.
+ */
 const onPolicy = ({ kind, name }, verb, members) => iam(`${verb}${kind}Policy`, { [`${kind}Name`]: name, ...members });
 const rightTo = ({ kind, arn }, verb) => [`iam:${verb}${kind}Policy`, arn];
 const inlineNames = ({ kind, name }) => all(iam, `List${kind}Policies`, "PolicyNames", { [`${kind}Name`]: name });
@@ -31,7 +34,7 @@ async function textOf({ holder, PolicyName, PolicyArn }) {
   return PolicyArn ? managedText(PolicyArn) : decodeURIComponent((await onPolicy(holder, "Get", { PolicyName })).PolicyDocument);
 }
 
-/** The attached and the inline policies, each list as `Promise.allSettled` gives it. */
+/** Returns the holder's attached and inline policies, as two `Promise.allSettled` results. */
 function policyLists(holder) {
   const attached = all(iam, `ListAttached${holder.kind}Policies`, "AttachedPolicies", { [`${holder.kind}Name`]: holder.name });
   return Promise.allSettled([
@@ -40,7 +43,7 @@ function policyLists(holder) {
   ]);
 }
 
-/** The same for all groups of a user. */
+/** Returns the `policyLists` results for all of a user's groups. */
 function listsOfGroups(groups) {
   return groups.then(
     async (found) => (await mapInTurns(found, ({ GroupName }) => policyLists({ kind: "Group", name: GroupName }))).flat(),
@@ -59,7 +62,7 @@ function actions(policy) {
   return [button("Open", open, { of: PolicyName, needs: rightTo(holder, "Get") }), remove("Delete", { PolicyName })];
 }
 
-/** `groups`: of a user, a promise of its groups. */
+/** Returns the card that lists a holder's policies. For a user, `groups` is a promise of the user's groups. */
 export async function policiesCard(holder, groups) {
   const origin = (policy) => policy.holder !== holder && [", through the group ", identityLink("Group", policy.holder.name)];
   const columns = {
@@ -68,7 +71,7 @@ export async function policiesCard(holder, groups) {
       h("small", policy.PolicyArn ? "Attached" : "Inline", origin(policy)),
     ],
     Effect: ({ effect }) => effect,
-    // A group's policies are changed on its page: they hold for all of its users.
+    // A group's policies can be edited only on the group's page, since they apply to all its users.
     Actions: (policy) => (policy.holder === holder ? rowActions(actions(policy)) : ""),
   };
   const effectOf = async (policy) => (await ifAllowed(textOf(policy).then(summary))) ?? h("span.quiet", "You may not see this");
@@ -102,7 +105,7 @@ function write(holder) {
   const [name, editor] = [input({ required: true }), policyEditor("Policy", "", { use: "identity" })];
   async function put(text) {
     const [PolicyName, PolicyDocument] = [name.value.trim(), required(text)];
-    // IAM would replace it without a word.
+    // IAM would silently overwrite an inline policy of the same name.
     const taken = (await inlineNames(holder)).find((each) => each.toLowerCase() === PolicyName.toLowerCase());
     if (taken) throw new Error(`${holder.name} has a policy ${taken} already. Choose another name, or open that policy.`);
     await onPolicy(holder, "Put", { PolicyName, PolicyDocument });

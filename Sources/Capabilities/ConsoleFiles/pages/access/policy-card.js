@@ -1,4 +1,4 @@
-// A policy on a page, and the dialog that edits it. IAM hands the texts out percent-encoded.
+// The card that shows a policy, and the dialog that edits it. IAM returns policy documents percent-encoded.
 
 import { iam } from "../api/services.js";
 import { ask, button } from "../ui/actions.js";
@@ -15,12 +15,15 @@ export function required(text) {
   return text;
 }
 
-/** A policy is replaced as a whole, so saving an old text would drop what somebody else has added. */
+/**
+ * Throws if the policy has changed since it was shown. Saving replaces the whole policy, so it would discard concurrent
+ * changes.
+ */
 export function requireSame(shown, current) {
   if (shown !== current) throw new Error("Somebody has changed this policy since you opened it. Copy your text, reload the page, and edit again.");
 }
 
-/** `reload` gives the text that is stored now. */
+/** Opens the dialog that edits a policy. `reload` returns the currently stored text. */
 export function editDocument(title, text, save, { use, reload, needs }) {
   const editor = policyEditor("Policy", text, { use });
   async function change(typed) {
@@ -31,7 +34,10 @@ export function editDocument(title, text, save, { use, reload, needs }) {
   ask({ title, content: editor.element, change: () => editor.send(change), done: "The policy is saved.", needs });
 }
 
-/** Without `save` it cannot be edited. `check` may throw to refuse an edit before it begins. The other options are those of `editDocument`. */
+/**
+ * Returns a card that shows a policy; it is read-only without `save`. `check` may throw to reject an edit before the
+ * dialog opens. The other options are passed to `editDocument`.
+ */
 export function documentCard(title, text, save, { check, ...options }) {
   async function open() {
     await check?.();

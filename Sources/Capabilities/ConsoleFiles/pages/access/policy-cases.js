@@ -1,4 +1,5 @@
-// The usual statements of each kind of policy. A case has a `title`, `fields`, and `build`, which makes statements of the fields' values.
+// Templates for common statements, by kind of policy. Each has a `title`, `fields`, and `build`, which turns the field
+// values into statements.
 
 import { ownARN } from "../api/session.js";
 import { conclave } from "../api/services.js";
@@ -18,12 +19,12 @@ const PRINCIPAL = {
   suggest: principalARNs,
 };
 
-/** A policy would read `${` as the start of a variable. */
+/** Escapes `${`, which a policy would read as the start of a variable. */
 const literal = (text) => text.replaceAll("${", () => "${$}{");
 const issuerName = (url) => url.replace(/^https:\/\//, "").replace(/^[^/]+/, (host) => host.toLowerCase().replace(/:443$/, ""));
 const provider = (issuer) => ({ Federated: ownARN("iam", "", `oidc-provider/${issuer}`) });
 
-/** As `conclave sign-in grant` writes it, so that `conclave sign-in revoke` finds it. */
+/** Builds the same trust statement as `conclave sign-in grant`, so that `conclave sign-in revoke` can find it. */
 async function signIn(claim, value, needsSecondFactor) {
   const { settings } = await conclave("DescribeSignIn");
   if (!settings) throw new Error("Sign-in is not enabled in this region. An operator runs “conclave sign-in enable” on a node.");

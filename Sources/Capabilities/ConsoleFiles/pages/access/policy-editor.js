@@ -1,4 +1,4 @@
-// The editor of a policy: a transparent text area over a highlighted copy of its text.
+// The policy editor: a transparent text area on top of a syntax-highlighted copy of its text.
 
 import { fill, h } from "../ui/dom.js";
 import { field, textarea } from "../ui/forms.js";
@@ -6,7 +6,7 @@ import { isSpace, lineAt, parse, tokens } from "./json.js";
 import { statementForm } from "./policy-form.js";
 import { readable, refusedLine, withStatements } from "./policy-text.js";
 
-/** A text is broken most of the time while somebody types. */
+/** Delay before the syntax check, since the text is invalid most of the time while the user types. */
 const PAUSE_MILLISECONDS = 600;
 
 function colourOf({ raw }, following) {
@@ -15,7 +15,7 @@ function colourOf({ raw }, following) {
   return raw === '"Deny"' ? "deny" : "string";
 }
 
-/** No token but white space has a line end, so each line is coloured by itself. */
+/** Highlights each line separately, which works because only white space tokens can contain a line break. */
 function colouredLines(text) {
   return text.split("\n").map((line) => {
     const parts = tokens(line);
@@ -27,8 +27,11 @@ function colouredLines(text) {
 export const policyView = (text) => h("pre.policy", colouredLines(readable(text)));
 
 /**
- * `use` is "identity", "trust" or "resource", and adds the form for such a policy's usual statements.
- * `read` gives JSON or an empty text. `send` passes that to a call, and marks the line that the call refuses.
+ * Creates a policy editor. `use` is "identity", "trust" or "resource", and adds a form with common statements for that
+ * kind of policy.
+ *
+ * `read` returns the JSON text, or an empty string. `send` passes that text to an API call and, if the call rejects it,
+ * marks the offending line.
  */
 export function policyEditor(label, text = "", { use, hint } = {}) {
   const area = textarea({ rows: 6, value: readable(text), placeholder: "No statements yet." });
@@ -70,7 +73,7 @@ export function policyEditor(label, text = "", { use, hint } = {}) {
     }
   }
 
-  /** Marks a line, puts the caret there, and gives the error for the form to show. */
+  /** Marks a line, moves the caret to it, and returns the error for the form to show. */
   function faultAt(line, message) {
     mark(line);
     const start = area.value.split("\n").slice(0, line - 1).reduce((offset, each) => offset + each.length + 1, 0);
@@ -79,7 +82,10 @@ export function policyEditor(label, text = "", { use, hint } = {}) {
     return new Error(/\bLine \d/.test(message) ? message : `Line ${line}: ${message}`);
   }
 
-  /** Not trimmed, so that the node counts the same lines. */
+  /**
+   * Returns the text, or throws on a syntax error. The text is not trimmed, so the node's line numbers match the
+   * editor's.
+   */
   function checkedText() {
     const fault = syntaxFault();
     if (fault) throw faultAt(fault.line, `The policy is not JSON. Line ${fault.line}: ${fault.message}`);

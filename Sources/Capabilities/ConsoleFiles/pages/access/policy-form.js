@@ -1,4 +1,4 @@
-// The form that adds the usual statements to a policy.
+// The form that adds common statements to a policy.
 
 import { button, say } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
@@ -20,7 +20,10 @@ function part({ label, hint, form = /./, suggest, isFlag }) {
   return { element: [field(label, control, hint), suggest && lateSuggestions(control, suggest)], control, read };
 }
 
-/** `add` takes the statements. `requireAdded` throws while the form has input that is not in the policy yet. */
+/**
+ * Creates the form. `add` receives the new statements. The returned `requireAdded` throws if the form has input that
+ * has not been added to the policy yet.
+ */
 export function statementForm(use, add, { isOpen }) {
   const cases = CASES[use];
   const choice = select(Object.fromEntries(cases.map(({ title }, index) => [index, title])));
@@ -43,7 +46,7 @@ export function statementForm(use, add, { isOpen }) {
     }
   });
 
-  // Enter would submit the form around this one.
+  // Intercept Enter, which would otherwise submit the enclosing form.
   fields.onkeydown = (event) => {
     if (event.key !== "Enter" || event.isComposing) return;
     event.preventDefault();

@@ -1,4 +1,4 @@
-// What a policy says, in a few lines.
+// Summarizes a policy in a few lines.
 
 import { h } from "../ui/dom.js";
 import { count } from "../ui/layout.js";
@@ -20,7 +20,10 @@ function sentence({ Effect, Action, NotAction, Resource, NotResource, Condition 
   return h("div", Effect === "Deny" ? h("strong", "Deny") : "Allow", ` ${actions} on ${resources}`, Condition && ", under conditions");
 }
 
-/** Of a policy for users, groups and roles. Denials come first, so that none is cut off behind what it overrides. */
+/**
+ * Summarizes an identity policy. Deny statements come first, so truncation never hides one while showing an Allow that
+ * it overrides.
+ */
 export function summary(text) {
   const grant = grantIn(text);
   if (grant) return `${grant.access === "read" ? "Read" : "Read and write"} ${grant.pattern}`;

@@ -1,10 +1,10 @@
-// The text of a policy: adding to it, and finding the line that a node's refusal means.
+// Works on policy text: appends statements, and finds the line that a node's error message refers to.
 
 import { indented, lineAt, memberOf, parse } from "./json.js";
 
 export const VERSION = "2012-10-17";
 
-/** A policy that was stored as one line gets several. */
+/** Pretty-prints a policy that was stored as a single line. Returns other text unchanged. */
 export function readable(text) {
   try {
     return text.includes("\n") ? text : indented(text);
@@ -13,10 +13,10 @@ export function readable(text) {
   }
 }
 
-/** IAM takes characters beyond U+00FF only as escapes. */
+/** Serializes to JSON, escaping characters above U+00FF, since IAM accepts them only as escapes. */
 const escaped = (value) => JSON.stringify(value).replace(/[^\0-\xff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
-/** `text` with the statements that it lacks, after its own. It may be empty. */
+/** Appends the statements that `text` does not already contain. `text` may be empty. */
 export function withStatements(text, statements) {
   if (!text.trim()) return indented(escaped({ Version: VERSION, Statement: statements }));
   const tree = parse(text);
@@ -25,7 +25,8 @@ export function withStatements(text, statements) {
   const own = (list.items ?? [list]).map((node) => text.slice(node.at, node.end ? node.end + 1 : node.at + node.raw.length));
   const known = own.map((statement) => escaped(JSON.parse(statement)));
   const added = statements.map(escaped).filter((statement) => !known.includes(statement));
-  // In the older version `${` is plain text, so raising the version could change what other statements mean.
+  // In the older policy version `${` is plain text, so upgrading the version automatically could change the meaning of
+  // other statements.
   if (memberOf(tree, "Version")?.value !== VERSION && added.join().includes("${")) throw new Error(`This needs a policy of the Version ${VERSION}.`);
   return indented(`${text.slice(0, list.at)}[${[...own, ...added].join()}]${text.slice(list.end + 1)}`);
 }
@@ -37,7 +38,7 @@ const lacking = (statements, name) => statements.find((each) => !elements([each]
 const spelled = (nodes, text) => nodes.flatMap(within).find((node) => node.value === text || node.key?.value === text);
 const only = (nodes) => (nodes.length === 1 ? nodes[0] : undefined);
 
-/** Actions, and the keys of conditions. */
+/** Returns the nodes that need a service prefix: actions and condition keys. */
 function prefixedNames(statements) {
   const keys = elements(statements, "Condition").flatMap((each) => each.members ?? []).flatMap((operator) => operator.members ?? []);
   return [...strings(statements, "Action"), ...keys.map(({ key }) => key)].filter(({ value }) => value !== "*");
@@ -51,7 +52,10 @@ function publicPrincipal(statements) {
   return strings(statements.filter((each) => memberOf(each, "Effect")?.value === "Allow"), "Principal").find(({ value }) => value === "*");
 }
 
-/** AWS's sentences seldom name a place. Each entry has a sentence, and finds its node from the statements, the match and the document. */
+/**
+ * AWS's error messages rarely give a location. Each entry pairs a message pattern with a function that finds the
+ * offending JSON node from the statements, the match and the document.
+ */
 const REFUSALS = [
   [/"(.*)" is not (?:valid\. |an element|a principal)/, (all, [, text], tree) => spelled([...all, tree], text)],
   [/(?:Invalid principal in policy: "AWS":|The Deny for )"(.*)"/, (all, [, text]) => spelled(elements(all, "Principal"), text)],
@@ -75,7 +79,7 @@ const REFUSALS = [
   [/: (\w+) must be /, (all, [, name]) => only(elements(all, name))],
 ];
 
-/** The line of `text` that a refusal is about. Undefined if the message does not tell. */
+/** Returns the line of `text` that an error message refers to, or undefined if it cannot be determined. */
 export function refusedLine(text, message) {
   const line = message.match(/\bLine (\d+), column/)?.[1];
   if (line) return Number(line);

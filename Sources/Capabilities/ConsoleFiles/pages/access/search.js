@@ -1,4 +1,4 @@
-// A list that is at hand, with a search that stays in the address.
+// A searchable list of already loaded rows. The search is kept in the URL.
 
 import { fill, h } from "../ui/dom.js";
 import { input } from "../ui/forms.js";
@@ -7,10 +7,13 @@ import { attempt } from "../ui/problem.js";
 
 const PAUSE_MILLISECONDS = 200;
 
-/** Whether any part of a text is `wanted`, in any case. */
+/** Whether any of the texts contains `wanted`, ignoring case. */
 export const matches = (wanted, ...texts) => texts.some((text) => text?.toLowerCase().includes(wanted.toLowerCase()));
 
-/** `find` gives the rows for a search text, `draw` one page of them, and `total` the line that counts them. */
+/**
+ * Renders a search box and its results. `find` returns the rows for a search text, `draw` renders one page of rows, and
+ * `total` renders the row count.
+ */
 export async function searchable(label, { find, draw, total, pageSize }) {
   const box = input({ type: "search", "aria-label": label, placeholder: label, value: asked().q });
   const [list, status] = [h("div"), h("small", { role: "status" })];

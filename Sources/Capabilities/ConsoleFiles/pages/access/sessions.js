@@ -1,4 +1,4 @@
-// People who are signed in with their company's account.
+// Lists the sessions of people who signed in with their company account.
 
 import { conclave } from "../api/services.js";
 import { accountOf, ownAccount, session } from "../api/session.js";
@@ -9,7 +9,7 @@ import { attempt } from "../ui/problem.js";
 import { principalName } from "./names.js";
 import { matches, searchable } from "./search.js";
 
-/** Of 1,000 sessions each. */
+/** Maximum pages to load; each holds 1,000 sessions. */
 const CALLS_MAX = 5;
 
 async function load(person) {
@@ -23,7 +23,7 @@ async function load(person) {
   return { sessions, isCut: Boolean(token) };
 }
 
-/** A list of sessions for each person, the newest first. */
+/** Groups sessions by person, with each person's newest session first. */
 function byPerson(sessions) {
   const people = Map.groupBy(sessions.toSorted((one, other) => other.started_at.localeCompare(one.started_at)), ({ subject }) => subject);
   return [...people.values()].sort(([one], [other]) => one.person.localeCompare(other.person));
@@ -37,7 +37,10 @@ function describe({ role, client, address, second_factor, started_at, ends_at })
   );
 }
 
-/** Callers of the cluster's account see the sessions of all accounts, and still end only their own account's. */
+/**
+ * Returns the button that ends a person's sessions. Callers in the cluster's account see the sessions of all accounts,
+ * but can end only those in their own account.
+ */
 function endButton(sessions) {
   const [{ person, subject }] = sessions;
   const own = sessions.filter(({ role }) => accountOf(role) === ownAccount());
@@ -60,7 +63,7 @@ const COLUMNS = {
 
 async function list() {
   const { sessions, isCut } = await load();
-  // A person is shown with all sessions, because they all end together.
+  // Show all sessions of a matching person, since they can only be ended together.
   const matching = (text) => byPerson(sessions).filter((own) => own.some((each) => matches(text, each.person, each.email, each.role)));
   const find = async (text) => (isCut && text ? byPerson((await load(text)).sessions) : matching(text));
   return [

@@ -13,7 +13,10 @@ const DECISIONS = {
   implicitDeny: ["warn", "Denied: no policy allows it."],
 };
 
-/** Either about a `secret` under the policy that its `editor` holds, or about a `principal`. It asks for the other one. */
+/**
+ * Returns the simulator card, either for a `secret` under the policy in its `editor`, or for a `principal`. The form
+ * asks for whichever of the two is not given.
+ */
 export function simulatorCard({ secret, editor, principal }) {
   const [other, action] = [input({ required: true }), input({ required: true, value: ACTIONS[0] })];
   const result = h(".stack", { role: "status" });
@@ -28,7 +31,7 @@ export function simulatorCard({ secret, editor, principal }) {
   editor?.element.addEventListener("input", () => fill(result));
 
   async function check() {
-    // New input removes this place, so a late answer is not shown beside another question.
+    // New input detaches this element, so a late response is not shown next to a different query.
     const place = h(".stack");
     fill(result, place);
     const typed = other.value.trim();

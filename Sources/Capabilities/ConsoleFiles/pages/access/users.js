@@ -1,4 +1,4 @@
-// One page of the list of users. IAM tells groups and keys user by user, so only those on the page are asked about.
+// One page of the user list. IAM returns groups and keys per user, so they are fetched only for the users on the page.
 
 import { missingRight } from "../api/rights.js";
 import { all, iam } from "../api/services.js";
@@ -9,7 +9,10 @@ import { identityLink, mapInTurns } from "./names.js";
 
 const faint = (text, title) => h("span.quiet", { title }, text);
 
-/** `{ value }`, or `{ instead }`, a cell that says why there is none. It spares the trail the calls that would surely be refused. */
+/**
+ * Runs `load` and returns `{ value }`, or `{ instead }` with a cell that explains why there is no value. Skips calls
+ * that are sure to be denied, to keep them out of the audit trail.
+ */
 async function answerTo(action, arn, load) {
   const refused = { instead: faint(`Needs ${action}`) };
   try {
@@ -50,12 +53,12 @@ async function withDetails(user) {
   return { ...user, groups: await groups, keys: await keys };
 }
 
-/** Gives a function that draws users, and asks about each of them once. */
+/** Returns a function that renders a table of users and caches each user's details. */
 export function usersTable() {
   const known = new Map();
   const detailed = (user) => known.get(user) ?? known.set(user, withDetails(user)).get(user);
   return async (users, whenEmpty) => {
-    // Asked together, the rights of a page are one call.
+    // Check the page's permissions up front, so that they are batched into one call.
     await Promise.all(users.flatMap(({ Arn }) => ["iam:ListGroupsForUser", "iam:ListAccessKeys"].map((action) => missingRight([action, Arn]))));
     return table(await mapInTurns(users, detailed), COLUMNS, whenEmpty);
   };

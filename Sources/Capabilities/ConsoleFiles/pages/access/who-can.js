@@ -1,4 +1,4 @@
-// Who can read or change a secret, and why: the answer of `conclave access who-can`.
+// Shows who can read or change a secret, and why, as `conclave access who-can` does.
 
 import { conclave } from "../api/services.js";
 import { accountOf } from "../api/session.js";
@@ -22,7 +22,10 @@ function nameOf({ principal, type }) {
 
 const CERTAINTIES = { yes: () => badge("Yes", "able"), conditional: () => badge("Conditional", "warn"), no: () => h("span.quiet", "No") };
 
-/** The node gives a place in words: "statement 1 of the policy P of the group G". The links lead to where the policy can be changed. */
+/**
+ * Renders where a statement comes from, with links to the pages that edit the policy. The node sends `place` as text:
+ * "statement 1 of the policy P of the group G".
+ */
 function source({ place, policy_arn: arn }) {
   const [, policy, kind, holder] = place.match(/^statement \d+(?: \(\w*\))? of the (?:managed )?policy (\S+) of the (\w+) (\S+)$/) ?? [];
   if (!holder) return h("div", place.replace(/^statement \d+ of /, "").replace(/^./, (letter) => letter.toUpperCase()));
@@ -32,7 +35,9 @@ function source({ place, policy_arn: arn }) {
 
 const conditionLines = (conditions) => conditions.map((condition) => h("div", h("strong", "Only if "), condition));
 
-/** A condition names its statement, which says nothing new where there is only one. */
+/**
+ * Returns a grant's conditions. Each names its statement; that is removed as redundant if there is only one statement.
+ */
 function conditionsOf({ statements, only_if: conditions }) {
   return statements.length === 1 ? conditions.map((each) => each.replace(` (${statements[0].place})`, "")) : conditions;
 }
@@ -42,7 +47,7 @@ function reason(grant) {
   return h("div", what, h("small", grant.statements.map(({ place }) => h("div", `By ${place}`)), conditionLines(conditionsOf(grant))));
 }
 
-/** Each policy once, and the conditions on reading. The rest is folded. */
+/** Lists each granting policy once, then the conditions on reading. Further details are collapsed. */
 function why(entry) {
   const sources = new Map(entry.grants.flatMap(({ statements }) => statements.map(source)).map((line) => [line.textContent, line]));
   const conditions = entry.read === "conditional" ? entry.grants.filter(({ access }) => access === "read").flatMap(conditionsOf) : [];
@@ -72,7 +77,7 @@ const COLUMNS = {
   Why: why,
 };
 
-/** The node decides how many principals a page has. */
+/** Renders the paged list of principals. The node chooses the page size. */
 export function whoCan(secret) {
   return paged(async (token) => {
     const { principals, notes, next_token: next } = await conclave("ListSecretAccess", { secret, next_token: token });

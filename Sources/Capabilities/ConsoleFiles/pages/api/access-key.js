@@ -1,11 +1,15 @@
-// The session for which an access key was exchanged.
+// Renews and revokes a console session that was obtained with an access key.
 
 import { jsonRequest, now, resultOf, sendSigned } from "./node.js";
 import { makeCredentials } from "./signature.js";
 
 const MINUTE = 60_000;
 
-/** It is renewed early, so that it outlasts the idle limit whenever the last tab closes. The last term is shorter than an hour. */
+/**
+ * Returns the credentials and their renewal and end times; `length` is in milliseconds. Renewal is early, so that the
+ * credentials outlast the idle timeout whenever the last tab closes. A lifetime well under an hour marks the session's
+ * final credentials, which are not renewed.
+ */
 export async function termOf({ AccessKeyId, SecretAccessKey, SessionToken }, length) {
   const credentials = await makeCredentials(AccessKeyId, SecretAccessKey, SessionToken, now());
   return { credentials, renewAt: length > 55 * MINUTE ? Date.now() + 20 * MINUTE : Infinity, endsAt: Date.now() + length };

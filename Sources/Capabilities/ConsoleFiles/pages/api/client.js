@@ -1,4 +1,4 @@
-// The one way by which the calls of pages reach the node, and what they learn about an outage.
+// The single path for API calls from pages to the node. It also tracks outages.
 
 import { termOf } from "./access-key.js";
 import { CallError, fetchRegion, now, PATIENCE, resultOf, sendSigned } from "./node.js";
@@ -6,14 +6,20 @@ import { queryRequest } from "./query.js";
 import { begin, emit, isCurrent, refuse, renew, session, signer } from "./session.js";
 import { makeCredentials } from "./signature.js";
 
-/** In milliseconds: how long a read waits for a majority, the pause between two looks during an outage, and how long pasted credentials serve. */
+/**
+ * In milliseconds: how long a read waits for a quorum, the interval between probes during an outage, and how long
+ * pasted temporary credentials are used.
+ */
 const MAJORITY_PATIENCE = 3_000;
 const PROBE_PAUSE = 2_000;
 const PASTED_LENGTH = 3_600_000;
 
 const stsRequest = (action) => queryRequest("sts", "2011-06-15", action);
 
-/** Exchanges an access key for a console session. Credentials with a token are temporary already, and are used as they are. */
+/**
+ * Exchanges an access key for a console session. Credentials with a session token are already temporary, and are used
+ * directly.
+ */
 export async function signIn(id, secret, token) {
   const region = await fetchRegion();
   session.outage = undefined;
@@ -24,8 +30,10 @@ export async function signIn(id, secret, token) {
 }
 
 /**
- * A read for which no majority answers is answered from the node's own data. `own` signs in place of the session.
- * `session.outage` is `{ isSilent }` or `{ dataFrom }` while there is one.
+ * Sends an API request. A read that gets no quorum is retried as a stale read from the node's local data. `own`, if
+ * given, signs the request instead of the session.
+ *
+ * During an outage, `session.outage` is `{ isSilent }` (the node is unreachable) or `{ dataFrom }` (no quorum).
  */
 export async function call(request, own) {
   const isRead = /^(Get|List|Describe|Simulate|SearchSecrets|SearchParameters)/.test(request.action);
@@ -45,7 +53,7 @@ export async function call(request, own) {
   }
 }
 
-/** Throws unless the node answers. */
+/** Throws if the node is unreachable. */
 export function reachNode() {
   return fetchRegion().catch((error) => {
     setOutage({ isSilent: true });
@@ -53,7 +61,7 @@ export function reachNode() {
   });
 }
 
-/** A change is sent twice only if the node has refused its credentials. */
+/** Signs and sends a request. A write is resent only if the node rejected its credentials. */
 async function send(request, patience, own, isRenewed) {
   const record = own ?? (await signer());
   const reply = await sendSigned(request, record, patience);
@@ -64,12 +72,12 @@ async function send(request, patience, own, isRenewed) {
   } catch (error) {
     if (!error.isOfCredentials || own || isRenewed) throw error;
     if (record.proof) {
-      // The renewal tells expired credentials from an ended session, and has the reason.
+      // Renewing distinguishes expired credentials from an ended session, and reports why the session ended.
       await renew(record);
       return send(request, patience, own, true);
     }
     if (request.service === "iam") {
-      // IAM answers credentials of GetSessionToken as it answers those that have ended. STS tells them apart.
+      // IAM rejects GetSessionToken credentials with the same error as ended ones. An STS call distinguishes the two.
       await call(stsRequest("GetCallerIdentity"));
       throw new Error("IAM does not accept these temporary credentials. Sign in with an access key, or with the credentials of a role.");
     }
@@ -78,7 +86,10 @@ async function send(request, patience, own, isRenewed) {
   }
 }
 
-/** A node that has heard a majority while the read waited was only slow. */
+/**
+ * Records an outage if a stale read's data is old or of unknown age. A node that reached a quorum while the read waited
+ * was merely slow.
+ */
 function noteAge(staleness) {
   if (staleness === "unknown") setOutage({});
   else if (Number(staleness) >= MAJORITY_PATIENCE) setOutage({ dataFrom: session.outage?.dataFrom ?? now() - Number(staleness) });
@@ -90,7 +101,10 @@ function setOutage(outage) {
   emit("outage");
 }
 
-/** How an outage stands. GetCallerIdentity needs a majority and no permission; a file needs only the node. */
+/**
+ * Returns the current outage state, or undefined if the outage is over. GetCallerIdentity needs a quorum but no
+ * permission; fetching the region needs only the node.
+ */
 async function probe() {
   const works = (attempt) => attempt.then(() => true, () => false);
   if (await works(send(stsRequest("GetCallerIdentity"), MAJORITY_PATIENCE))) return undefined;

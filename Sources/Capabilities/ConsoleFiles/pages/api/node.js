@@ -3,11 +3,11 @@
 import { readXML } from "./query.js";
 import { sign } from "./signature.js";
 
-/** In milliseconds: how long any request waits. */
+/** Default request timeout, in milliseconds. */
 export const PATIENCE = 30_000;
 let clockOffset = 0;
 
-/** By the node's clock, so that a browser with a wrong one can sign. */
+/** Returns the current time by the node's clock, so that signing works even if the browser's clock is wrong. */
 export const now = () => Date.now() + clockOffset;
 
 export class CallError extends Error {
@@ -50,7 +50,10 @@ export function jsonRequest(service, prefix, action, members = {}) {
   return { service, action, headers, body: JSON.stringify(members) };
 }
 
-/** If the browser's clock has jumped, the node refuses the signature, and its answer corrects the clock for a second try. */
+/**
+ * Signs and sends a request. If the browser's clock has jumped, the node rejects the signature; its response corrects
+ * the clock offset, and the request is retried once.
+ */
 export async function sendSigned(request, { credentials, region }, patience) {
   const whole = { method: "POST", path: "/", query: "", ...request };
   const { method, path, query, body, keepalive } = whole;
@@ -63,7 +66,7 @@ export async function sendSigned(request, { credentials, region }, patience) {
   return [400, 403].includes(reply.response.status) && Math.abs(clockOffset - offset) > 60_000 ? send() : reply;
 }
 
-/** Throws the error that the reply has in place of a result. */
+/** Returns the reply's result, or throws its error. */
 export function resultOf({ service, action }, reply) {
   const answer = read(reply);
   if (reply.response.ok) return answer[`${action}Result`] ?? answer;

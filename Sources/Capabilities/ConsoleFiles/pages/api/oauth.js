@@ -1,4 +1,4 @@
-// Signing in with the company's account: the exchange of `aws login`, with PKCE (RFC 7636) and DPoP (RFC 9449).
+// Sign-in with a company account: the OAuth flow of `aws login`, with PKCE (RFC 7636) and DPoP (RFC 9449).
 
 import { CallError, exchange, fetchRegion, now, read } from "./node.js";
 import { bytes, makeCredentials } from "./signature.js";
@@ -10,10 +10,13 @@ const ES256 = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 const base64URL = (buffer) => btoa(String.fromCharCode(...new Uint8Array(buffer))).replace(/[+/=]/g, (sign) => ({ "+": "-", "/": "_" })[sign] ?? "");
 const random = () => base64URL(crypto.getRandomValues(new Uint8Array(32)));
 
-/** `enabled`, and then `publicUrl` and `provider`. A node of an earlier release answers with an error. */
+/**
+ * Fetches the sign-in settings: `enabled` and, if enabled, `publicUrl` and `provider`. Older nodes respond with an
+ * error, which counts as disabled.
+ */
 export const fetchOffer = () => exchange("/v1/sign-in").then(read).catch(() => ({}));
 
-/** Leaves the page. Only this tab remembers the attempt, and the address to return to. */
+/** Navigates to the authorization endpoint. The attempt and the return URL are stored for this tab only. */
 export async function authorize({ publicUrl }) {
   const attempt = { state: random(), verifier: random(), redirect: `${publicUrl}/console`, address: location.hash };
   try {
@@ -33,7 +36,7 @@ export async function authorize({ publicUrl }) {
   location.assign(`/v1/authorize?${query}`);
 }
 
-/** An attempt is good for one answer. */
+/** Returns the stored sign-in attempt and deletes it, so that it can be used only once. */
 export function takeAttempt() {
   try {
     const attempt = JSON.parse(sessionStorage.getItem(ATTEMPT));
@@ -44,7 +47,7 @@ export function takeAttempt() {
   }
 }
 
-/** The session for what the node has put into the address. */
+/** Exchanges the authorization response, which the node put in the URL, for a session record. */
 export async function redeem(answer, attempt) {
   if (!attempt || answer.get("state") !== attempt.state) throw new Error("This sign-in did not begin in this tab, or was used already.");
   if (!answer.has("code")) throw new Error("You cancelled the sign-in.");
@@ -79,7 +82,7 @@ async function post(path, { key, jwk }, members) {
   const reply = await exchange(path, { method: "POST", headers, body: JSON.stringify({ clientId: CLIENT, ...members }), keepalive: true });
   const answer = read(reply);
   if (reply.response.ok) return answer;
-  // Only these refusals are for good. A wrong clock or a missing majority must not end a session.
+  // Only these errors are permanent. A wrong clock or a lost quorum must not end a session.
   const isFinal = /^(TOKEN_EXPIRED|INSUFFICIENT_PERMISSIONS)$/.test(answer.error);
   throw new CallError(isFinal ? "ExpiredToken" : "NotRenewed", answer.message ?? "");
 }

@@ -1,4 +1,4 @@
-// AWS's Query protocol, which IAM and STS speak: a form goes out, and XML comes back.
+// AWS's Query protocol, used by IAM and STS: form-encoded requests and XML responses.
 
 export function queryRequest(service, version, action, members = {}) {
   const body = new URLSearchParams({ Action: action, Version: version });
@@ -15,8 +15,9 @@ const ENTITIES = { lt: "<", gt: ">", amp: "&", quot: '"', apos: "'" };
 const unescaped = (text) => text.replace(/&(#?)(\w+);/g, (_, isNumber, name) => (isNumber ? String.fromCodePoint(`0${name}`) : ENTITIES[name]));
 
 /**
- * The root of a node's XML as objects, arrays and texts. An empty element is undefined.
- * The page's policy forbids DOMParser, with everything else that makes markup of text.
+ * Parses a node's XML response and returns its root as objects, arrays and strings. An empty element becomes undefined.
+ *
+ * The page's Content Security Policy forbids DOMParser, like every other API that turns text into markup.
  */
 export function readXML(xml) {
   const open = [{ children: [] }];

@@ -1,4 +1,5 @@
-// Which rights the caller surely lacks. The node decides each real call by itself, so without an answer every button stays usable.
+// Finds the permissions that the caller definitely lacks. This is only a hint: the node authorizes every real call, so
+// buttons stay enabled if the check fails.
 
 import { conclave } from "./services.js";
 
@@ -8,8 +9,8 @@ const answers = new Map();
 let waiting = [];
 
 /**
- * `needs`: `[action, resource]`, or a list of such pairs. Gives the first action that is missing, or undefined.
- * With a list of resources in place of one, the action is missing only if it is missing on each.
+ * Returns the first action that the caller lacks, or undefined. `needs` is `[action, resource]`, or a list of such
+ * pairs. If `resource` is a list, the action counts as missing only if it is missing on every resource.
  */
 export async function missingRight(needs) {
   const pairs = typeof needs[0] === "string" ? [needs] : needs.filter(Boolean);
@@ -45,5 +46,5 @@ async function send() {
 
 export const forgetRights = () => answers.clear();
 
-/** A page waits a moment for its answers, so that its buttons do not change before somebody's eyes. */
+/** Waits briefly for pending permission checks, so that buttons do not change state after the page is shown. */
 export const rightsKnown = () => Promise.race([Promise.all(answers.values()), new Promise((resolve) => setTimeout(resolve, PATIENCE_MILLISECONDS))]);

@@ -1,4 +1,4 @@
-// The services of the public API, each a function of an operation's name and its members.
+// Clients for the public API's services. Each is a function that takes an operation name and its request members.
 
 import { call } from "./client.js";
 import { jsonRequest } from "./node.js";
@@ -13,7 +13,7 @@ export const cloudTrail = jsonService("cloudtrail", "CloudTrail_20131101");
 export const conclave = jsonService("conclave", "Conclave");
 export const iam = (action, members) => call(queryRequest("iam", "2010-05-08", action, members));
 
-/** The list `name` of all pages of an operation. */
+/** Fetches all pages of an operation and concatenates their lists called `name`. */
 export async function all(service, action, name, members = {}) {
   const found = [];
   for (let next = {}; ; ) {
@@ -24,12 +24,12 @@ export async function all(service, action, name, members = {}) {
   }
 }
 
-/** Undefined in place of the error with that code. */
+/** Resolves like the promise `answer`, but to undefined if it fails with the error `code`. */
 export function unless(code, answer) {
   return answer.catch((error) => {
     if (error.code !== code) throw error;
   });
 }
 
-/** Undefined in place of an answer that the caller may not have, for pages that can do without it. */
+/** Resolves to undefined on AccessDenied, for data that a page can do without. */
 export const ifAllowed = (answer) => unless("AccessDenied", answer);

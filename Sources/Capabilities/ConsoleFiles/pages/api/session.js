@@ -1,22 +1,24 @@
-// The session that all tabs share: when it is renewed, and when it ends.
+// The session that all tabs share, including its renewal and expiry.
 //
-// Its record has `id`, `arn`, `region` and `credentials`, and by the browser's clock `usedAt`, `renewAt` and `endsAt`. A person's also has `proof`,
-// `refreshToken` and when the credentials expire, `expiresAt`. Temporary credentials, which are not ours to renew or revoke, have `isPasted`.
+// The session record has `id`, `arn`, `region` and `credentials`, and the times `usedAt`, `renewAt` and `endsAt` by the
+// browser's clock. A company sign-in also has `proof`, `refreshToken` and `expiresAt`, when its credentials expire.
+// `isPasted` marks pasted temporary credentials, which the console cannot renew or revoke.
 
 import * as accessKey from "./access-key.js";
 import { fetchRegion, now } from "./node.js";
 import * as oauth from "./oauth.js";
 import { exclusively, transact } from "./store.js";
 
-/** In milliseconds. */
+/** The idle timeout. This and the following durations are in milliseconds. */
 export const IDLE_LIMIT = 30 * 60_000;
 const IDLE_WARNING = IDLE_LIMIT - 2 * 60_000;
 const USE_PRECISION = 10_000;
 const RENEWAL_PAUSE = 15_000;
 
 /**
- * `region` and `arn`. Its events are "begin", "idle", "outage" and "end". The detail of "end" has the `reason`, whether the page `keepsInput`,
- * and, in the tab that ended the session, the `revocation` under way and how to `revoke` again.
+ * The current session, with `region` and `arn`. It emits "begin", "idle", "outage" and "end". The detail of "end" has
+ * `reason` and `keepsInput` (whether unsaved input is kept). In the tab that ended the session it also has the pending
+ * `revocation`, and `revoke` to retry it.
  */
 export const session = new EventTarget();
 export const emit = (type, detail) => session.dispatchEvent(new CustomEvent(type, { detail }));
@@ -34,7 +36,9 @@ function lapseOf(record) {
   if (Date.now() >= record.endsAt) return { reason: "Your session has expired.", keepsInput: true };
 }
 
-/** Every change of the record passes here, and so does every look at it: neither revives a session that has lapsed. */
+/**
+ * Reads or changes the session record. All access goes through this function, so an expired session is never revived.
+ */
 async function update(change = (record) => record, ending = { reason: "Your session has ended.", keepsInput: true }) {
   let found, lapse;
   const record = await transact((stored) => {
@@ -47,9 +51,9 @@ async function update(change = (record) => record, ending = { reason: "Your sess
   const before = current;
   current = record;
   if (isOver(found) || isOver(before)) {
-    // All tabs reach a limit at once, and only the first finds the record.
+    // All tabs hit a timeout at the same time, but only the first still finds the stored record.
     if (!found && !ending.id) lapse = lapseOf(before);
-    // A record can also vanish without a word from another tab, as when the site's data is cleared.
+    // The record can also vanish without a message from another tab, for example when site data is cleared.
     const old = isOver(found) ? found : !ending.id && before;
     const revoke = old && !old.isPasted ? () => revokeAtCluster(old) : undefined;
     session.arn = session.outage = undefined;
@@ -60,14 +64,18 @@ async function update(change = (record) => record, ending = { reason: "Your sess
   emit("begin");
 }
 
-/** Gives the error, if there is one. It is sent at once, since the tab may close, and again if the answer has corrected the clock. */
+/**
+ * Revokes the session on the cluster, and returns the error, if any. The request is sent immediately, since the tab may
+ * close, and is retried if the response corrected the clock.
+ */
 async function revokeAtCluster(record) {
   const offset = now() - Date.now();
   try {
     await issuerOf(record).revoke(record);
   } catch (error) {
     if (Math.abs(now() - Date.now() - offset) > 60_000) return revokeAtCluster(record);
-    // What the cluster refuses needs no revocation. But a copy of an access key's session may have been renewed before this one expired.
+    // Credentials that the cluster rejects need no revocation. The exception is an expired access key session: a copy
+    // of it may have been renewed before it expired.
     if (!error.isOfCredentials || (!record.proof && error.code === "ExpiredToken")) return error;
   }
 }
@@ -77,16 +85,16 @@ export const end = ({ id }, ending) => update((record) => (record?.id === id ? u
 export const signOut = () => update(() => undefined, { reason: "You are signed out.", isChosen: true });
 export const isCurrent = ({ id }) => current?.id === id;
 
-/** Takes up the stored session, if there is one, and notes that somebody is there. */
+/** Resumes the stored session, if any, and records user activity. */
 export const noteUse = () => update((record) => record && { ...record, usedAt: Date.now() });
 
-/** Replaces the credentials of `old`, unless another tab has. */
+/** Renews the credentials of `old`, unless another tab already has. */
 export function renew(old) {
   async function work() {
     await update();
     if (current?.credentials.token !== old.credentials.token) return;
     try {
-      // A clock that has jumped may be why this is due. Any answer corrects that.
+      // A clock jump may be why renewal is due. Any response from the node corrects the clock offset.
       await fetchRegion();
       const term = await issuerOf(old).renew(old);
       await update((record) => (record?.id === old.id ? { ...record, ...term } : record));
@@ -102,7 +110,10 @@ export function refuse(record, error) {
   return end(record, { reason: record.proof ? error.message : "Your session has ended, or its access key was switched off.", keepsInput: true });
 }
 
-/** The record to sign with. A computer that wakes up may have to renew first. */
+/**
+ * Returns the session record to sign with. After the computer wakes from sleep, the credentials may need renewing
+ * first.
+ */
 export async function signer() {
   if (current && lapseOf(current)) await update();
   if (current && Date.now() >= Math.max(current.renewAt, current.expiresAt ?? current.endsAt)) await renew(current);
@@ -126,7 +137,7 @@ watch();
 export const accountOf = (arn) => arn.split(":")[4];
 export const ownAccount = () => accountOf(session.arn);
 
-/** In the caller's account. */
+/** Builds an ARN in the caller's account. */
 export function ownARN(service, region, resource) {
   const [, partition, , , account] = session.arn.split(":");
   return `arn:${partition}:${service}:${region}:${account}:${resource}`;

@@ -8,7 +8,10 @@ const hmacKey = (raw) => crypto.subtle.importKey("raw", raw, { name: "HMAC", has
 
 const timeOf = (now) => new Date(now).toISOString().replace(/[-:]|\.\d+/g, "");
 
-/** The secret is not kept. It becomes a key for each day that the next hour touches, which scripts can sign with, but not read. */
+/**
+ * Derives a signing key for each UTC day that the next hour touches, and discards the secret. The keys are
+ * non-extractable: scripts can sign with them but not read them.
+ */
 export async function makeCredentials(id, secret, token, now) {
   const [root, keys] = [await hmacKey(bytes(`AWS4${secret}`)), {}];
   for (const minutes of [-5, 65]) {
@@ -18,7 +21,10 @@ export async function makeCredentials(id, secret, token, now) {
   return { id, token, keys };
 }
 
-/** The headers of a request, with its signature. Path and query are in canonical form, the names of headers in lower case. */
+/**
+ * Returns the request's headers, including the signature. Path and query must be in canonical form, and header names in
+ * lower case.
+ */
 export async function sign({ service, method, path, query, headers, body }, credentials, region, now) {
   const time = timeOf(now);
   const scope = [time.slice(0, 8), region, service, "aws4_request"];
@@ -30,7 +36,8 @@ export async function sign({ service, method, path, query, headers, body }, cred
   const lines = names.map((name) => `${name}:${signed[name]}`);
   const canonical = [method, path, query, ...lines, "", names.join(";"), await hash(body ?? "")].join("\n");
 
-  // After the clock has jumped to another day the node refuses the call, and its answer corrects `now`.
+  // If the clock has jumped to a day without a key, sign with any key: the node rejects the call, and its response
+  // corrects `now`.
   let key = credentials.keys[scope[0]] ?? Object.values(credentials.keys)[0];
   for (const part of scope.slice(1)) key = await hmacKey(await hmac(key, part));
   const signature = hex(await hmac(key, ["AWS4-HMAC-SHA256", time, scope.join("/"), await hash(canonical)].join("\n")));

@@ -1,20 +1,22 @@
-// The one record that all tabs share. It is in IndexedDB, because nothing else can hold a key that scripts cannot read.
+// Stores the session record that all tabs share. It uses IndexedDB, the only storage that can hold non-extractable
+// keys.
 
 const NAME = "conclave";
 const TABLE = "session";
 
-/** False once the browser has refused. From then on this tab has its own record, in memory. */
+/** Becomes false once IndexedDB has failed. From then on this tab keeps its own record in memory. */
 export let isShared = true;
 let last;
 
-/** Replaces the record by what `change` makes of it, atomically. Undefined deletes it. */
+/** Atomically replaces the record with the result of `change`. A result of undefined deletes the record. */
 export async function transact(change) {
   if (isShared) {
     try {
       return (last = await transactOnDisk(change));
     } catch {
       isShared = false;
-      // What could not be changed must not stay behind. This fails too where nothing was ever stored.
+      // Delete the database, so that no outdated record remains. This also fails if storage was never available, which
+      // is harmless.
       Promise.resolve().then(() => indexedDB.deleteDatabase(NAME)).catch(() => {});
     }
   }
@@ -39,11 +41,11 @@ function transactOnDisk(change) {
           transaction.abort();
         }
       };
-      // It closes when the transaction is over.
+      // The connection closes only after the transaction has finished.
       opening.result.close();
     };
   });
 }
 
-/** One tab at a time does `work`. */
+/** Runs `work` under a lock shared by all tabs. */
 export const exclusively = (work) => (isShared ? navigator.locks.request(NAME, work) : work());

@@ -1,4 +1,4 @@
-// A search of the audit trail with its results: of the whole account, or of one secret or parameter.
+// An audit trail search and its results, for the whole account or for one secret or parameter.
 
 import { missingRight } from "../api/rights.js";
 import { button } from "../ui/actions.js";
@@ -29,7 +29,10 @@ function hiddenNote({ hidden, isWhole }) {
   return `Hidden: ${number} by the console, such as DescribeSecret. Reads of values, changes, refusals and failures are never hidden.`;
 }
 
-/** `arn`: the one resource, if any. `isLimited`: whether to use LookupEvents. */
+/**
+ * Builds the search form and its results. `arn` restricts the search to one resource. `isLimited` selects LookupEvents
+ * instead of SearchAuditRecords.
+ */
 export function trailView(arn, isLimited) {
   const defaultSince = arn ? "all" : "7d";
   const form = filterForm(!arn, change);
@@ -75,7 +78,7 @@ export function trailView(arn, isLimited) {
     const filters = { ...given, since: timeText(period.since), until: timeText(period.until), hide_console_lookups: hides };
     search = isLimited ? lookUpBy(arn, hides) : searchBy(filters);
 
-    // The list and the count each read the trail. The one that has got further knows more.
+    // The list and the counts read the trail independently. Show the progress of whichever has read further.
     const [warning, note, gaps] = [h(".stack", { role: "status" }), h("small"), []];
     let best = { hidden: 0 };
     function report(progress) {
@@ -95,7 +98,7 @@ export function trailView(arn, isLimited) {
   return { exportButton, content: h(".stack.audit", form.element, results) };
 }
 
-/** Who has used or changed the secret or parameter with this ARN. */
+/** Returns the card that shows who used or changed the secret or parameter with this ARN. */
 export async function activityCard(arn) {
   const { exportButton, content } = trailView(arn, Boolean(await missingRight([SEARCH_RIGHT, "*"])));
   return card("Activity", exportButton, content);

@@ -1,4 +1,4 @@
-// Who did what, on all nodes.
+// The audit page, which searches the trails of all nodes.
 
 import { h } from "../ui/dom.js";
 import { heading } from "../ui/layout.js";

@@ -1,4 +1,4 @@
-// Matches over time, as bars and as a table.
+// Shows matching records over time, as a bar chart and as a table.
 
 import { button } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
@@ -18,7 +18,7 @@ function part(selector, share, ...children) {
   return element;
 }
 
-/** Up to four, each where a bar begins. */
+/** Returns up to four axis labels, each at the start of a bar. */
 function ticks(bars, format) {
   const barsBetween = Math.ceil(bars.length / 4);
   const marked = bars.filter((_, index) => index % barsBetween === 0 && index <= 0.8 * bars.length);
@@ -27,7 +27,10 @@ function ticks(bars, format) {
   return element;
 }
 
-/** `bars`: `{ start, end, matches, denied, isOpen }`, oldest first. An open bar is not counted to its start. */
+/**
+ * Renders the chart. `bars` are `{ start, end, matches, denied, isOpen }`, oldest first. `isOpen` means that counting
+ * has not yet reached the bar's start.
+ */
 export function chart(bars, step, zoom) {
   const format = formatFor(step, bars[0].start);
   const peak = bars.reduce((best, bar) => (bar.matches > best.matches ? bar : best));

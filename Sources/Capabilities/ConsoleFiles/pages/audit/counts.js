@@ -1,4 +1,4 @@
-// How many records match, and when. The node counts a page at a time, from the newest record back.
+// Counts matching records per interval. The node counts one page at a time, from newest to oldest.
 
 import { now } from "../api/node.js";
 import { button } from "../ui/actions.js";
@@ -11,7 +11,10 @@ import { searchBy, timeText } from "./search.js";
 
 const INTERVALS_MAX = 2_000;
 
-/** "All time" begins with the oldest match; or with the oldest record, if that match is slow to find. Undefined without a match. */
+/**
+ * Returns the period for "All time". It starts at the oldest match or, if that is slow to find, at the oldest record.
+ * Returns undefined if nothing matches.
+ */
 async function wholePeriod(search, until) {
   const oldest = (ask) => ask(1, undefined, { order: "oldest", hide_console_lookups: false });
   let page = await oldest(search);
@@ -21,7 +24,10 @@ async function wholePeriod(search, until) {
   return roundPeriod(Date.parse(page.records[0].eventTime), until);
 }
 
-/** `report` gets `{ hidden, gaps, isWhole }` after each page. `zoom` gets the start and end of a bar. */
+/**
+ * Renders the totals and the chart. `report` receives `{ hidden, gaps, isWhole }` after each page. `zoom` receives a
+ * bar's start and end.
+ */
 export function countsView(search, asked, report, zoom) {
   const [summary, drawing, more] = [h("p", { role: "status" }, "Counting…"), h(".stack"), h(".stack")];
   const element = h(".stack.audit-counts", { "aria-busy": "true" }, summary, drawing, more);

@@ -1,4 +1,4 @@
-// Why a call was refused: what its caller was told, and what the current policies say to the same call.
+// Explains a denied call: the error that the caller received, and how the current policies decide the same call.
 
 import { conclave } from "../api/services.js";
 import { button, tell } from "../ui/actions.js";
@@ -8,7 +8,10 @@ import { problem } from "../ui/problem.js";
 import { caller } from "./records.js";
 import { inTurn } from "./search.js";
 
-/** As `conclave access explain --request-id` asks. A batch has one question for each secret that was refused. */
+/**
+ * Builds the ExplainAccess requests for a record, as `conclave access explain --request-id` does. A batch call yields
+ * one request per denied secret.
+ */
 function questionsOf(record) {
   const { userIdentity: who, errorMessage = "" } = record;
   const service = record.eventSource.split(".")[0];
@@ -22,13 +25,13 @@ function questionsOf(record) {
   const principal = (service === "signin" ? who.userName : who.arn) ?? who.principalId ?? "";
   const { denied } = record.additionalEventData;
   if (Array.isArray(denied)) return denied.map((resource) => ({ principal, action: "secretsmanager:GetSecretValue", resource, context }));
-  // A call may need several rights. The message names the one that it lacked.
+  // A call may need several permissions. The error message names the missing one.
   const action = service === "signin" ? "SignIn" : (errorMessage.match(/perform: (\S+)/)?.[1] ?? `${service}:${record.eventName}`);
   const resource = errorMessage.match(/resource: (arn:\S+)/)?.[1] ?? record.secrets[0] ?? record.resources[0]?.ARN ?? "*";
   return [{ principal, action, resource, context }];
 }
 
-/** A sentence, which may end with a policy. */
+/** Renders a suggested change: a sentence, optionally followed by a policy document. */
 function change(text) {
   const [, words, policy] = text.match(/^(.*?)(\{"Version".*\})?$/s);
   return h("li", words.replaceAll("-url ENDPOINT", `-url '${location.origin}'`), policy && h("pre", policy));

@@ -1,4 +1,4 @@
-// The matches of a search as a CSV file (RFC 4180).
+// Exports search results as a CSV file (RFC 4180).
 
 import { now } from "../api/node.js";
 import { button, tell } from "../ui/actions.js";
@@ -34,8 +34,9 @@ const COLUMNS = {
 };
 
 /**
- * An apostrophe goes before whatever could begin a formula. A spreadsheet that expects another separator ignores these quotes and splits the
- * text, so that includes what follows a comma or a semicolon. Tabs and line ends become spaces.
+ * Quotes a CSV cell and prevents formula injection by putting an apostrophe before anything that could start a formula.
+ * That includes text after a comma or semicolon, since a spreadsheet that expects another separator ignores the quotes
+ * and splits the cell. Tabs and line breaks become spaces.
  */
 function cell(text = "") {
   const line = text.replace(/[\p{Cc}\p{Zl}\p{Zp}]/gu, " ");
@@ -45,13 +46,13 @@ function cell(text = "") {
 const line = (texts) => `${texts.map((text) => cell(text)).join(",")}\r\n`;
 
 function download(lines, name) {
-  // Excel reads UTF-8 only after a byte order mark.
+  // Excel recognizes UTF-8 only with a byte order mark.
   const href = URL.createObjectURL(new Blob(["\ufeff", line(Object.keys(COLUMNS)), ...lines], { type: "text/csv;charset=utf-8" }));
   h("a", { href, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
 
-/** Reads on while `status` is in the page. */
+/** Fetches the records to export. Stops early if `status` is removed from the page. */
 async function collect(search, status) {
   const [lines, gaps] = [[], []];
   let [hidden, next, oldest] = [0, undefined, undefined];

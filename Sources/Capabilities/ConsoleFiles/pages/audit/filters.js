@@ -1,4 +1,5 @@
-// The form that chooses records. A query has the texts of the address: person, secret, action, outcome, since, until and lookups.
+// The filter form for audit records. A query holds the URL's string parameters: person, secret, action, outcome, since,
+// until and lookups.
 
 import { h } from "../ui/dom.js";
 import { checkbox, checkField, field, input, select, submitButton, suggestions } from "../ui/forms.js";
@@ -11,7 +12,10 @@ const ACTIONS = ["*GetSecretValue", "*GetParameter*", "CreateSecret", "PutSecret
 const toLocal = (time) => (Number.isNaN(time) ? "" : timeText(time - zoneOffset(time)).slice(0, -1));
 const fromLocal = ({ value }) => (value ? timeText(Date.parse(value)) : "");
 
-/** Calls `search` with the query. `show(query)` fills the form. `terms` is the part that only SearchAuditRecords can serve. */
+/**
+ * Creates the form, which calls `search` with the query on submit. `show(query)` fills in the form. `terms` holds the
+ * fields that only SearchAuditRecords supports.
+ */
 export function filterForm(hasSecret, search) {
   const [person, secret] = [input({ placeholder: "User, role or access key" }), input({ placeholder: "Name, or prod/*" })];
   const action = input({ placeholder: "Name, or Get*" });

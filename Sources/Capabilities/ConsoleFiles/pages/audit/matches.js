@@ -1,4 +1,4 @@
-// The records that match, newest first.
+// Lists the matching audit records, newest first.
 
 import { button, copyable, tell } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
@@ -7,7 +7,9 @@ import { explainButton } from "./explain.js";
 import { caller, inWords, isOwn, isRefusal, outcomeBadge, roleOf, subject } from "./records.js";
 
 const PAGE_SIZE = 25;
-/** A page may have few matches or none, when the node ran out of time. After so many calls, a click asks for more. */
+/**
+ * Maximum calls per load; the user then clicks for more. A page may have few or no matches if the node ran out of time.
+ */
 const CALLS_MAX = 3;
 
 function who(record) {
@@ -32,7 +34,10 @@ function actions(record) {
   return rowActions(isRefusal(record) && explainButton(record, of), button("Details", () => showRecord(record), { of }));
 }
 
-/** `report` gets `{ hidden, gaps, isWhole }` after each page. `hints`: what to say if nothing matches. */
+/**
+ * Renders the table of matches. `report` receives `{ hidden, gaps, isWhole }` after each load. `hints` are shown if
+ * nothing matches.
+ */
 export async function matchesView(search, { hasResource, hints, report }) {
   const element = h(".stack.audit-records");
   const [records, gaps] = [[], []];

@@ -1,4 +1,4 @@
-// The time that a search covers, and the intervals of its chart. Times are in milliseconds since 1970.
+// The time range of a search, and the intervals of its chart. Times are in milliseconds since 1970.
 
 import { now } from "../api/node.js";
 
@@ -26,16 +26,16 @@ export const PERIODS = {
 const stepFor = (span) => STEPS.find(({ length }) => span <= length * BARS_MAX) ?? STEPS.at(-1);
 export const zoneOffset = (time) => new Date(time).getTimezoneOffset() * MINUTE;
 
-/** Begins at the last round time of the browser's zone before `start`. */
+/** Returns a period whose start is `start` rounded down to an interval boundary in the browser's time zone. */
 export function roundPeriod(start, until) {
   const step = stepFor(Math.max((until ?? now()) - start, MINUTE));
   return { since: start - ((start - zoneOffset(start)) % Math.min(step.length, DAY)), until, step };
 }
 
-/** NaN for anything but a day, or a time with its zone. */
+/** Parses a date, or a timestamp with a time zone. Returns NaN for anything else. */
 export const parseTime = (text) => (/^(19[7-9]|[2-9]\d\d)\d-\d\d-\d\d(T\d\d:\d\d:\d\d(Z|[+-]\d\d:\d\d))?$/.test(text) ? Date.parse(text) : NaN);
 
-/** From the texts of an address. For all time, the period has neither `since` nor `step`. */
+/** Builds a period from the URL's parameters. For "All time", the result has neither `since` nor `step`. */
 export function periodOf({ since, until }) {
   function read(text) {
     if (Number.isNaN(parseTime(text))) throw new Error(`“${text}” is not a time like 2026-01-31T12:00:00Z. Choose a period, and search again.`);

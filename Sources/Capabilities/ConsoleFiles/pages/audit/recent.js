@@ -1,11 +1,11 @@
-// The newest changes in the account.
+// Lists the most recent changes in the account.
 
 import { h } from "../ui/dom.js";
 import { ago } from "../ui/layout.js";
 import { caller, gapsNotice, lookUp, subject } from "./records.js";
 
 const PAGES_MAX = 4;
-/** The trail counts these as writes, but they change nothing that people keep here. */
+/** Events to hide: the audit trail classifies them as writes, but they change no user data. */
 const ROUTINE = /^(sts|signin)\.|ConsoleSession$|:Invoke|Invocations?$|:Replication(Sent|Received)$|:(Test)?RotationStarted$/;
 
 function item(record) {
@@ -13,7 +13,7 @@ function item(record) {
   return h("li", h("div", what ?? action, h("small", what && `${action} · `, caller(record))), h("small", ago(record.eventTime)));
 }
 
-/** Undefined if the newest records have no change. */
+/** Renders up to `limit` changes. Returns undefined if the newest records contain none. */
 export async function recentChanges(limit) {
   const [changes, gaps] = [[], []];
   let NextToken;

@@ -1,4 +1,4 @@
-// Records of the audit trail, as every page shows them.
+// Parses and renders audit records, for all pages.
 
 import { cloudTrail } from "../api/services.js";
 import { ownAccount } from "../api/session.js";
@@ -6,7 +6,10 @@ import { h, notice } from "../ui/dom.js";
 import { badge, link } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
 
-/** CloudTrail's JSON, with `secrets` (names) and `outcome` ("ok", "denied", "partly denied", "failed" or an error's code). */
+/**
+ * Parses a CloudTrail event, and adds `secrets` (names) and `outcome` ("ok", "denied", "partly denied", "failed" or an
+ * error code).
+ */
 export function recordOf(json, { secrets, outcome } = {}) {
   const record = JSON.parse(json);
   secrets ??= record.resources.flatMap(({ ARN }) => ARN.match(/:secret:(.+?)(-[A-Za-z0-9]{6})?$/)?.[1] ?? []);
@@ -18,7 +21,7 @@ export function recordOf(json, { secrets, outcome } = {}) {
 
 export const isRefusal = ({ outcome }) => outcome.endsWith("denied");
 
-/** One page of LookupEvents, with the members of a page of SearchAuditRecords. */
+/** Fetches one page of LookupEvents, in the same shape as a page of SearchAuditRecords. */
 export async function lookUp(AttributeKey, AttributeValue, members, hidesLookups) {
   const page = await cloudTrail("LookupEvents", { LookupAttributes: [{ AttributeKey, AttributeValue }], ...members });
   const events = page.Events.filter((event) => !(hidesLookups && event.ConsoleLookup));
@@ -30,7 +33,7 @@ export async function lookUp(AttributeKey, AttributeValue, members, hidesLookups
   };
 }
 
-/** `gaps`: sentences, in which commands stand in single quotes. */
+/** Renders a warning about incomplete results. `gaps` are sentences, with commands in single quotes. */
 export function gapsNotice(gaps) {
   const withCode = (text) => text.split(/'(conclave [^']+)'/).map((part, index) => (index % 2 ? h("code", part) : part));
   const sentences = [...new Set(gaps)].map((text) => h("p", withCode(text)));
@@ -51,7 +54,7 @@ export function caller({ userIdentity: who }) {
   return who.userName ?? who.arn?.split(/[:/]/).at(-1) ?? who.type;
 }
 
-/** A name such as GetSecretValue, which a narrow column may break between its words. */
+/** Lets a name such as GetSecretValue wrap between its words in a narrow column. */
 export const inWords = (name) => name.split(/(?<=[a-z])(?=[A-Z])/).map((word, index) => [index > 0 && h("wbr"), word]);
 
 export function outcomeBadge({ outcome }) {
@@ -59,7 +62,7 @@ export function outcomeBadge({ outcome }) {
   return badge(inWords(outcome[0].toUpperCase() + outcome.slice(1).replace(/Exception$/, "")), isRefusal({ outcome }) ? "bad" : "warn");
 }
 
-/** The first thing that a record is about. It links to its page if the call has found it in this account. */
+/** Renders the first resource of a record, as a link if the call succeeded and the resource is in this account. */
 export function subject({ secrets, resources, outcome, eventName }) {
   const [first] = resources;
   const path = first?.ARN.split(":").slice(5).join(":");

@@ -1,4 +1,4 @@
-// Searches of the audit trail. A search is a function that gives one page: `{ records, hidden, gaps, next }`.
+// Audit trail searches. A search is a function that returns one page: `{ records, hidden, gaps, next }`.
 
 import { conclave } from "../api/services.js";
 import { lookUp, recordOf } from "./records.js";
@@ -7,7 +7,10 @@ const TRIES = 4;
 const PAUSE_MILLISECONDS = 500;
 let lastCall = Promise.resolve();
 
-/** A node answers only a few searches of a caller or an account at a time. So these calls go out one by one, and are retried. */
+/**
+ * Serializes calls, and retries them when throttled, since a node limits concurrent searches per caller and per
+ * account.
+ */
 export function inTurn(call) {
   async function retrying(tries = 1) {
     try {
@@ -23,10 +26,10 @@ export function inTurn(call) {
   return answer;
 }
 
-/** `milliseconds` since 1970, as RFC 3339 in whole seconds. */
+/** Formats milliseconds since 1970 as RFC 3339, in whole seconds. */
 export const timeText = (milliseconds) => (milliseconds === undefined ? undefined : new Date(milliseconds).toISOString().replace(/\.\d+/, ""));
 
-/** `filters`: members of SearchAuditRecords. */
+/** Returns a search that uses SearchAuditRecords. `filters` are members of its request. */
 export function searchBy(filters) {
   return async (limit, token, more) => {
     const page = await inTurn(() => conclave("SearchAuditRecords", { ...filters, ...more, limit, next_token: token }));
@@ -40,7 +43,7 @@ export function searchBy(filters) {
   };
 }
 
-/** For callers who have only cloudtrail:LookupEvents: all records of one resource. */
+/** Returns a search for all records of one resource, for callers who have only cloudtrail:LookupEvents. */
 export function lookUpBy(arn, hidesLookups) {
   return (limit, NextToken) => inTurn(() => lookUp("ResourceName", arn, { MaxResults: Math.min(limit, 50), NextToken }, hidesLookups));
 }

@@ -1,4 +1,4 @@
-// The nodes, the regions, the backups and the seals, as the node that served this page sees them.
+// The cluster page: nodes, regions, backups and seals, as seen by the node that served the page.
 
 import { now } from "../api/node.js";
 import { h, notice } from "../ui/dom.js";
@@ -13,9 +13,12 @@ import { describeCluster } from "./outage.js";
 import { backupsCard, sealsCard } from "./safety.js";
 import { isComplete, isFault, loadStatus, look, toneOf, total } from "./status.js";
 
-/** Below this, `conclave cluster status` calls a cluster degraded. */
+/** `conclave cluster status` reports a cluster as degraded if a certificate has fewer days left than this. */
 const CERTIFICATE_DAYS_MIN = 3;
-/** In milliseconds: how often the page asks for what changes seldom or costs more, and how long it waits for that answer. */
+/**
+ * In milliseconds: the polling interval for expensive or rarely changing data, and how long the page waits for that
+ * data.
+ */
 const [SELDOM, PATIENCE] = [5_000, 1_500];
 const TRAILS = { on: ["On"], off: ["Off", "warn"], failing: ["Cannot be written", "bad"] };
 
@@ -35,7 +38,10 @@ export async function clusterPage() {
   return h(".cluster.stack", top, paused, await attempt(() => live(load, draw, () => follows.checked)));
 }
 
-/** A region that swallows calls must not hold up the news of the nodes, nor keep its last good answer. */
+/**
+ * Returns a loader that polls `action` at the slow interval, with a timeout. An unresponsive region must neither delay
+ * node updates nor keep showing its last good state.
+ */
 function seldom(action) {
   let [answer, dueAt] = [undefined, 0];
   return () => {
@@ -83,7 +89,7 @@ function summary(cluster, regions, status) {
       "Voting nodes": `${voters.filter(answers).length} of ${voters.length} answer`,
       Leader: cluster.leader ? `Node ${cluster.leader}, term ${cluster.term}` : "None",
       "As seen by": `Node ${cluster.node}`,
-      // Release 0.N.0 brought level N - 1.
+      // Release 0.N.0 introduced feature level N - 1.
       Release: `0.${cluster.level + 1}.0${cluster.upgrade_held ? ", upgrade held" : ""}${cluster.migrating ? ", migrating data" : ""}`,
     }),
   );

@@ -1,5 +1,6 @@
-// Changes of members, backups and seals, each as a command with what it would do. The API has no call for them:
-// a stolen session must not add a node, which could open every secret.
+// Dialogs that show the CLI command for a membership, backup or seal change, and explain its effect. The API
+// deliberately has no such operations: a stolen session must not be able to add a node, which could decrypt every
+// secret.
 
 import { button, copyable, tell } from "../ui/actions.js";
 import { fill, h, notice } from "../ui/dom.js";
@@ -10,7 +11,7 @@ import { answers } from "./links.js";
 const onNode = (words) => copyable(`conclave ${words} --data-dir /var/lib/conclave`, "the command");
 const WHERE = "The console only shows this command. Run it on the machine of a node, with that node's data directory:";
 
-/** `entries`: by label, what opens its dialog. */
+/** Renders a row of buttons. `entries` maps each label to the function that opens its dialog. */
 const guides = (entries) =>
   h(".row.guides", Object.entries(entries).map(([label, open]) => open && button(label, () => open(label), { tone: "plain" })));
 const guide = (text, words) => (title) => tell(title, h("p", text), h("small", WHERE), onNode(words));

@@ -1,9 +1,12 @@
-// The cluster as a picture: the leader, its followers, and the paired regions. The tables below it have the same facts.
+// A diagram of the cluster: the leader, its followers, and the paired regions. The tables below it show the same data.
 
 import { h, svg } from "../ui/dom.js";
 import { nodeLink, nodeRole, regionLag } from "./links.js";
 
-/** In pixels: a box, the space around boxes, the room for a frame's title, and the length of a link that carries its label. */
+/**
+ * In pixels: a box's width and height, the gap around boxes, the height of a frame's title, and the length of a
+ * labelled link.
+ */
 const [WIDTH, HEIGHT, GAP, TITLE, REACH] = [232, 58, 16, 40, 170];
 const CHARACTERS_MAX = 30;
 
@@ -20,7 +23,7 @@ function box(x, y, { name, detail, state: [state, tone = ""] }) {
   );
 }
 
-/** Only a link that is known to work is a solid line. */
+/** Draws a link. The line is solid only if the link is known to work. */
 function line(d, x, y, anchor, { link: [label, tone = ""], isLinked }) {
   return svg(`g.line.${tone}.${isLinked ? "" : "broken"}`, svg("path", { d }), svg("text", { x, y, "text-anchor": anchor }, label));
 }
@@ -29,7 +32,7 @@ function frame(x, width, height, title) {
   return svg("g.frame", svg("rect", { x: x + 1, y: 1, width: width - 2, height: height - 2, rx: 12 }), svg("text", { x: x + GAP, y: 25 }, title));
 }
 
-/** Regions to the left of the hub, the other nodes to its right. */
+/** The wide layout: regions to the left of the hub (normally the leader), the other nodes to its right. */
 function wide({ title, hub, nodes, regions }) {
   const height = Math.max(1, nodes.length, regions.length) * (HEIGHT + GAP) + TITLE;
   const left = regions.length ? WIDTH + REACH : GAP;
@@ -46,7 +49,7 @@ function wide({ title, hub, nodes, regions }) {
   return [right, height, frame(left - GAP, right - left + GAP, height, title), parts];
 }
 
-/** Everything below the hub, as a tree. */
+/** The narrow layout: a tree with everything below the hub. */
 function narrow({ title, hub, nodes, regions }) {
   const [indent, step] = [64, HEIGHT + 34];
   const height = TITLE + HEIGHT + nodes.length * step + GAP;
@@ -60,7 +63,10 @@ function narrow({ title, hub, nodes, regions }) {
   return [width, height + regions.length * step + 1, frame(0, width, height, title), parts];
 }
 
-/** `regions`: those of DescribeCluster, each with its `state`. Without a leader, the lines begin at the node that was asked. */
+/**
+ * Renders the diagram. `regions` come from DescribeCluster, each with a `state` added. Without a leader, the hub is the
+ * node that was queried.
+ */
 export function drawing(cluster, regions) {
   const all = cluster.nodes.map((node) => {
     const link = nodeLink(node, cluster);

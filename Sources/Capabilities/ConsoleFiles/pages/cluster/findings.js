@@ -1,4 +1,4 @@
-// A list of findings, each with the page where it is fixed, or with its command.
+// Renders findings, each with a link to the page that fixes it or with a command.
 
 import { ownAccount } from "../api/session.js";
 import { button, copyable, tell } from "../ui/actions.js";
@@ -8,9 +8,11 @@ import { total } from "./status.js";
 
 const SHOWN_OF_A_CODE = 3;
 const SEVERITIES = { critical: ["Critical", "bad"], warning: ["Warning", "warn"], advice: ["Advice"] };
-/** Advice is a sentence, a command, or a sentence that leads to a command. */
+/**
+ * Splits advice into a sentence and a command. Advice is a sentence, a command, or a sentence followed by a command.
+ */
 const ADVICE = /^(?:(.*?:) )??((?:conclave|aws|df|chronyc|systemctl) .*)$/s;
-/** By code: the text of the link, and the tab of the subject's page. */
+/** Maps a finding code to the link text and the tab of the subject's page. */
 const FIXES = {
   "rotation-failing": ["Fix the rotation", "rotation"],
   "rotation-overdue": ["Open the rotation", "rotation"],
@@ -27,7 +29,7 @@ const FIXES = {
 /** The console has pages only for the caller's account. */
 const isOwn = ({ account }) => account === ownAccount();
 
-/** The subject's `name`, and the parts of its address if it has a `page`. */
+/** Returns the `name` of a finding's subject and, if the subject has a console page, its URL segments as `page`. */
 export function subjectOf(finding) {
   const [, , service, , , ...rest] = finding.subject.split(":");
   const resource = rest.join(":");
@@ -71,7 +73,7 @@ function item(finding) {
   return h("li", h(".row.spread", h(".row", severity, h("strong", subjectOf(finding).name)), origin), h("p", finding.text), fix(finding));
 }
 
-/** Of many findings with one code the page has the first few, and a dialog the others. */
+/** Renders a list of findings. Only the first few with the same code are shown inline; a dialog shows them all. */
 export function findingList(findings) {
   const groups = Map.groupBy(findings, ({ severity, code }) => `${severity} ${code}`).values();
   const items = [...groups].map((group) => {

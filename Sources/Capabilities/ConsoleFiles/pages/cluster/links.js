@@ -1,4 +1,4 @@
-// How each node and each paired region stands, in the words and tones that the drawing and the tables share.
+// Status labels and tones (color classes) for nodes and paired regions, shared by the diagram and the tables.
 
 import { count } from "../ui/layout.js";
 import { faultsOf, isComplete, toneOf } from "./status.js";
@@ -27,7 +27,7 @@ export function nodeRole(node) {
   return ROLES[node.role] ?? (node.leader ? ["Follower"] : ["Looks for a leader", "warn"]);
 }
 
-/** The node's link to the leader. */
+/** Returns the label and tone of a node's link to the leader. */
 export function nodeLink(node, cluster) {
   if (!answers(node)) return ["No link", "bad"];
   if (!cluster.leader || node.leader !== cluster.leader || cluster.health === "no quorum") return ["No leader", "warn"];
@@ -36,8 +36,10 @@ export function nodeLink(node, cluster) {
 }
 
 /**
- * A dead region to which nothing was sent has no lag. So only one that has just answered is up to date.
- * `dialled`: the answer of ListRegions, for which the node calls each region.
+ * Returns a region's label and tone. An unreachable region shows no lag if nothing was sent to it, so a region counts
+ * as up to date only if it has just responded.
+ *
+ * `dialled` is the response of ListRegions, for which the node contacts each region.
  */
 export function regionState({ region, paused, pending_changes }, status, dialled) {
   const faults = faultsOf(status, "region-").filter(({ subject }) => subject === `region ${region}`);

@@ -1,4 +1,4 @@
-// What every page says while the node, or a majority, does not answer.
+// The notice that every page shows while the node is unreachable or the cluster has no quorum.
 
 import { conclave } from "../api/services.js";
 import { session } from "../api/session.js";
@@ -8,7 +8,7 @@ import { time } from "../ui/layout.js";
 let otherNodes = [];
 session.addEventListener("end", () => (otherNodes = []));
 
-/** Also notes where to turn if this node goes away. */
+/** Calls DescribeCluster, and remembers the other nodes to offer as alternatives if this node becomes unreachable. */
 export async function describeCluster() {
   const answer = await conclave("DescribeCluster");
   otherNodes = answer.cluster.nodes.filter((node) => node.id !== answer.cluster.node);

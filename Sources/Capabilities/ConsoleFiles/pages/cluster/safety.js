@@ -1,4 +1,4 @@
-// What brings the cluster back: its snapshots, and the seals that open its nodes.
+// The cards for disaster recovery: the cluster's snapshots, and the seals that unseal its nodes.
 
 import { h } from "../ui/dom.js";
 import { ago, badge, card, count, facts, quiet, table } from "../ui/layout.js";
@@ -28,7 +28,10 @@ export function backupsCard(backups, status) {
   return card("Backups", state, details, backupGuides(backups));
 }
 
-/** A node tests its unattended seals, and reports only failures. So no seal is shown as good. */
+/**
+ * Returns a seal's test status. Nodes test their unattended seals but report only failures, so no seal is shown in
+ * green.
+ */
 function sealState(seal, cluster, status) {
   if (!seal.unattended) return badge("Holders test it");
   const nodes = cluster.nodes.filter((node) => ["all", String(node.id)].includes(seal.node));

@@ -1,10 +1,13 @@
-// The findings of `conclave status`, and what can be concluded from them.
+// Loads the findings of `conclave status`, and derives overall states from them.
 
 import { missingRight } from "../api/rights.js";
 import { conclave } from "../api/services.js";
 import { session } from "../api/session.js";
 
-/** The answer of a `Conclave` call, or `{ unknown }` with the reason. Without the right it is not sent, and leaves no refusal in the trail. */
+/**
+ * Runs an admin query and returns its response, or `{ unknown }` with the reason. If the caller lacks the permission
+ * the query is not sent, so no denial is audited.
+ */
 export async function look(action) {
   const refused = { unknown: `You need the right conclave:${action}.`, isRefused: true };
   if (await missingRight([`conclave:${action}`, "*"])) return refused;
@@ -14,7 +17,10 @@ export async function look(action) {
   });
 }
 
-/** `findings`, worst first. A `notice` says why some may be missing. Without `cluster`, those on nodes, backups and regions are. */
+/**
+ * Returns the status with its `findings`, most severe first. `notice` explains why some may be missing. If `cluster` is
+ * absent, so are the findings on nodes, backups and regions.
+ */
 export async function loadStatus() {
   const status = await look("GetStatus");
   if (!status.unknown) return status;
@@ -24,10 +30,13 @@ export async function loadStatus() {
 export const isFault = (finding) => finding.severity !== "advice";
 export const toneOf = (findings) => (findings.some(({ severity }) => severity === "critical") ? "bad" : "warn");
 
-/** One finding can stand for many that the node has left out. */
+/** Counts findings. A single finding can represent many that the node omitted. */
 export const total = (findings) => findings.reduce((sum, finding) => sum + (finding.count ?? 1), 0);
 
-/** Whether the lack of a finding on the cluster means that there is no such fault: the caller sees them all, and all nodes have reported. */
+/**
+ * Whether the absence of a cluster finding proves the absence of that fault: the caller can see all findings, and all
+ * nodes have reported.
+ */
 export function isComplete({ cluster, findings }) {
   const isBlind = findings.some(({ code }) => ["check-failed", "node-starting"].includes(code));
   return Boolean(cluster?.leader) && cluster.nodes_answering === cluster.nodes && !isBlind && !session.outage;
@@ -35,7 +44,7 @@ export function isComplete({ cluster, findings }) {
 
 export const faultsOf = (status, prefix) => status.findings.filter((finding) => isFault(finding) && finding.code.startsWith(prefix));
 
-/** A few words, and their tone. `backups`: the answer of DescribeBackups. */
+/** Returns a label and tone for the state of backups. `backups` is the response of DescribeBackups. */
 export function backupState(backups, status) {
   const faults = faultsOf(status, "backup-");
   if (backups.unknown) return faults.length ? ["Needs attention", toneOf(faults)] : ["Not known"];

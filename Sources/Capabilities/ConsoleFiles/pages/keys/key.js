@@ -12,7 +12,7 @@ const STATES = { Enabled: ["Enabled", "good"], Disabled: ["Disabled", "warn"], P
 
 const needing = (key, operation) => ({ needs: [`kms:${operation}`, key.Arn] });
 
-/** Its metadata, with its `name`, and its `rotation` or the `rotationError`. */
+/** Returns a key's metadata, plus its `name` and either `rotation` or `rotationError`. */
 export async function describeKey(id, aliases = []) {
   const { KeyMetadata: key } = await kms("DescribeKey", { KeyId: id });
   const name = aliases.find((alias) => alias.TargetKeyId === key.KeyId)?.AliasName ?? key.KeyId;

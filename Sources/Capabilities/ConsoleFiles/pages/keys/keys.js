@@ -13,7 +13,7 @@ const PAGE_SIZE = 20;
 
 const listAliases = () => all(kms, "ListAliases", "Aliases");
 
-/** `read` gives undefined for the account's default key. */
+/** Creates a field for choosing a KMS key. `read` returns undefined for the account's default key. */
 export function keyChooser(value, defaultKey = DEFAULT_KEY) {
   const key = input({ value, placeholder: defaultKey });
   // Each service can use only its own managed key.
@@ -52,7 +52,7 @@ function create() {
   async function change() {
     const AliasName = alias.value.replace(/^(alias\/)?/, "alias/");
     if ((await ifAllowed(listAliases()))?.some((each) => each.AliasName === AliasName)) throw new Error("This alias is taken. Choose another one.");
-    // If the alias is refused, the next try makes no second key.
+    // Reuse the key ID, so that a retry after a rejected alias does not create a second key.
     id ??= (await kms("CreateKey", { Description: description.value })).KeyMetadata.KeyId;
     if (!alias.value) return;
     await kms("CreateAlias", { AliasName, TargetKeyId: id }).catch((error) => {

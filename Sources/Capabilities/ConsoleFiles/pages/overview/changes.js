@@ -1,4 +1,4 @@
-// What has changed lately, or how to begin where nothing has.
+// The overview's cards for recent changes and, in an empty account, first steps.
 
 import { missingRight } from "../api/rights.js";
 import { secrets } from "../api/services.js";
@@ -8,14 +8,20 @@ import { ago, card, link, quiet } from "../ui/layout.js";
 
 const SHOWN = 8;
 
-/** The secrets that changed last, from an index in that order. Undefined if the caller cannot list them. */
+/**
+ * Returns the most recently changed secrets, which the node reads from a sorted index. Returns undefined if the caller
+ * cannot list secrets.
+ */
 export async function lastChanged() {
   if (await missingRight(["secretsmanager:ListSecrets", "*"])) return undefined;
   const asked = secrets("ListSecrets", { SortBy: "last-changed-date", SortOrder: "desc", MaxResults: SHOWN });
   return asked.then(({ SecretList }) => SecretList, () => undefined);
 }
 
-/** The audit trail may take seconds, so the page does not wait for it. Without the trail, the secrets' own dates serve. */
+/**
+ * Returns the card of recent changes. It fills in asynchronously, since reading the audit trail can take seconds, and
+ * falls back to the secrets' modification dates if the trail is unavailable.
+ */
 export function changesCard(listed, own) {
   const [place, actions] = [h(".stack", { "aria-busy": "true" }, quiet("Loading…")), h("span")];
   const newest = listed ?? own.secrets.toSorted((one, other) => other.LastChangedDate - one.LastChangedDate).slice(0, SHOWN);

@@ -1,4 +1,4 @@
-// The first page: what needs attention, what expires soon, and what has changed. No call of it reads all secrets.
+// The home page: what needs attention, what expires soon, and what has changed. None of its calls scans all secrets.
 
 import { now } from "../api/node.js";
 import { ownAccount, session } from "../api/session.js";

@@ -1,4 +1,5 @@
-// For somebody who may not ask for the findings or list all secrets: the same news, from the secrets that this person may describe.
+// Fallback for callers who may not read findings or list all secrets: derives the overview from the secrets that they
+// may describe.
 
 import { now } from "../api/node.js";
 import { conclave } from "../api/services.js";
@@ -11,7 +12,7 @@ const [PAGE_SIZE, PAGES_MAX] = [100, 2];
 const FOLDERS_SHOWN = 8;
 const NOTICE_SECONDS = 30 * 86_400;
 
-/** The first `secrets` by name, and whether there are `more`; or the `error`. */
+/** Returns the first `secrets` in name order and whether there are `more`, or an `error`. */
 export async function ownSecrets() {
   const secrets = [];
   let NextToken;
@@ -42,7 +43,10 @@ function findingsOf(secret) {
   ].filter(Boolean);
 }
 
-/** In the form of `loadStatus`. `refused`: what that gave. */
+/**
+ * Builds a status, shaped like the result of `loadStatus`, from the caller's own secrets. Without secrets, returns
+ * `refused`, the denied result of `loadStatus`.
+ */
 export function statusOf({ secrets, more }, refused) {
   if (!secrets.length) return refused;
   const checked = more ? `your first ${count(secrets.length, "secret")} by name` : `your ${count(secrets.length, "secret")}`;

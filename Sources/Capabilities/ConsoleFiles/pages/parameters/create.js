@@ -1,4 +1,4 @@
-// A new parameter: name, type and value on one form, and all else folded away.
+// The form for a new parameter: name, type and value, with all other settings collapsed.
 
 import { ssm } from "../api/services.js";
 import { changed } from "../ui/actions.js";

@@ -1,4 +1,4 @@
-// The versions of a parameter: who made them, their labels, how they differ, and the way back to one.
+// A parameter's version history: authors, labels, comparison and restore.
 
 import { all, ssm } from "../api/services.js";
 import { compareValues, valueView } from "../secrets/value-view.js";
@@ -19,7 +19,7 @@ export async function historyTab(parameter) {
   const [current] = versions;
   const columns = {
     Version: (version) => h(".row", h("strong", String(version.Version)), version === current && badge("Current")),
-    // Who has made a password a SecureString does not want its older, plain versions on the screen either.
+    // If the parameter is now a SecureString, also mask its older plaintext versions, which may hold the same password.
     Value: (version) => ([version.Type, current.Type].includes(SECURE) ? hiddenValue(12) : glimpse(version.Value)),
     Labels: (version) => labelsOf(version, versions),
     Written: (version) => [ago(version.LastModifiedDate), h("small", authorOf(version))],
@@ -51,7 +51,7 @@ function show(version, load, reading) {
 }
 
 function restore(version, current) {
-  // A value that was encrypted must not become plain, nor a parameter that is encrypted now.
+  // Restoring must not turn an encrypted version, or a currently encrypted parameter, into plaintext.
   const Type = current.Type === SECURE ? SECURE : version.Type;
   const KeyId = current.Type === SECURE ? undefined : version.KeyId;
   ask({

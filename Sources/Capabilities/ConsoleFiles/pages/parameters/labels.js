@@ -8,7 +8,7 @@ import { needs } from "./store.js";
 
 const RULE = "A label has letters, digits and _ . - and does not begin with a digit, aws or ssm.";
 
-/** The labels of one of `versions`, with the buttons that change them. */
+/** Renders the labels of `version`, one of `versions`, with buttons to add and remove them. */
 export function labelsOf(version, versions) {
   const remover = (label) =>
     button("×", () => remove(version, label), { "aria-label": `Remove label ${label}`, needs: needs(version, "UnlabelParameterVersion") });

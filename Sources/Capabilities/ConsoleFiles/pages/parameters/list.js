@@ -1,4 +1,4 @@
-// The list of parameters. The node searches; the browser holds one page, and the address holds the search.
+// The parameter list. The node runs the search, the browser holds one page of results, and the URL holds the query.
 
 import { conclave } from "../api/services.js";
 import { marked, tagChips } from "../secrets/list-rows.js";
@@ -52,7 +52,7 @@ export async function listPage() {
   return [heading("Parameters", { actions }), h(".card.stack", controls, h(".row.spread", crumbs, status), results)];
 }
 
-/** A search goes through all the folders below this one. */
+/** Loads one page of the list. A text search includes all subfolders. */
 async function page(search, start, report) {
   const { folder, q } = search;
   const { Folders, Parameters, NextToken } = await conclave("SearchParameters", { Prefix: folder, Text: q, Folders: !q, NextToken: start });
@@ -77,7 +77,7 @@ function nameCell(entry, { folder, q }) {
   return h(".entry", folderIcon(), h(".row", opener, h("small", count(entry.ParameterCount, "parameter"))));
 }
 
-/** Why the list is empty, and what to try. */
+/** Renders the empty state: why the list is empty, and what to try. */
 function nothing({ folder, q }) {
   const limit = quiet("Without ssm:DescribeParameters, the list has only the parameters that you may read.");
   if (q) {

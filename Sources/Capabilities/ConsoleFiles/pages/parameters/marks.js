@@ -1,4 +1,4 @@
-// What the list and a parameter's page both say about it.
+// Display helpers shared by the parameter list and the parameter page.
 
 import { expiryBadge as secretBadge } from "../secrets/badges.js";
 import { address } from "../ui/layout.js";
@@ -6,7 +6,7 @@ import { expiryOf } from "./policies.js";
 
 export const authorOf = (version) => version.LastModifiedUser?.split(":").at(-1);
 
-/** `folder` lacks its first slash. */
+/** Returns the URL of a folder's list. `folder` has no leading slash. */
 export const folderAddress = (folder, q) => address("parameters", { folder: folder && `/${folder}`, q });
 
 export function expiryBadge(parameter) {

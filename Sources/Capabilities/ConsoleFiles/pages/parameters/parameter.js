@@ -25,12 +25,15 @@ const TABS = {
   activity: ["Activity", async ({ Name }) => (await import("../audit/activity.js")).activityCard(arnOf(Name))],
 };
 
-/** `parts`: a name and perhaps a tab. In an address that somebody has typed, the slashes of the name make several parts of it. */
+/**
+ * `parts` is a name, optionally followed by a tab. In a hand-typed URL, unescaped slashes split the name into several
+ * parts.
+ */
 export async function parameterPage(parts) {
   const current = parts.length > 1 && Object.hasOwn(TABS, parts.at(-1)) ? parts.pop() : "overview";
   const path = pathOf(parts.join("/"));
   if (!/^(\/[\w.-]+)+$/.test(path)) throw new Error("This address has no parameter's name. Choose a parameter from the list.");
-  // Somebody who may not read a parameter may still be allowed to write it, or to see its history.
+  // A caller who may not read a parameter may still be allowed to write it or see its history.
   const parameter = await describe(path).catch((refusal) => {
     if (refusal.code !== "AccessDenied") throw refusal;
     return { Name: path, refusal };
@@ -67,13 +70,17 @@ function detailsCard(parameter) {
     "Encryption key": parameter.KeyId,
     ARN: h("code", parameter.ARN),
   });
-  // Without the tier, the answer has no description or policy either, and a form would pass them off as empty.
+  // A response without the tier also omits the description and policies, which an edit form would wrongly show as
+  // empty.
   if (!parameter.Tier) return card("Details", [], details, h("small", "More details need ", h("code", "ssm:GetParameterHistory"), "."));
   const editor = button("Edit", () => editDetails(parameter), { of: "details", needs: needs(parameter, "PutParameter", "GetParameter") });
   return card("Details", editor, details);
 }
 
-/** The API changes nothing without a value, so the present one is fetched and written again. It never comes onto the page. */
+/**
+ * Opens the dialog that edits a parameter's details. PutParameter requires a value, so the current one is fetched and
+ * written back, but never displayed.
+ */
 function editDetails(parameter) {
   const settings = settingsEditor(parameter);
   async function change() {

@@ -1,8 +1,11 @@
-// Which page of the parameters an address means.
+// Routes a URL to the parameter list, the creation form, or a parameter's page.
 
 import { asked } from "../ui/layout.js";
 
-/** `parts`: none for the list, else a name and perhaps a tab. Any word may be a name, so the query asks for the form of a new parameter. */
+/**
+ * `parts` is empty for the list; otherwise it is a name and an optional tab. Any segment could be a name, so a query
+ * parameter selects the creation form.
+ */
 export async function parametersPage(...parts) {
   if (parts.some(Boolean)) return (await import("./parameter.js")).parameterPage(parts);
   return asked().create ? (await import("./create.js")).createPage(asked().create) : (await import("./list.js")).listPage();

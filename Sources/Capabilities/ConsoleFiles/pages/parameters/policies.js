@@ -16,13 +16,16 @@ export function remindersOf(parameter) {
   });
 }
 
-/** As a field for date and time wants it. */
+/** Formats a timestamp for a datetime-local input. */
 function localTime(timestamp) {
   const date = new Date(timestamp);
   return new Date(date - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
 }
 
-/** `read` gives all policies, or undefined if nobody has changed one. Those that no field shows, such as a second reminder, are kept. */
+/**
+ * Creates the policy fields. `read` returns all policies, or undefined if none was changed. Policies without a field,
+ * such as a second reminder, are preserved.
+ */
 export function policiesEditor(parameter) {
   const old = policiesOf(parameter);
 

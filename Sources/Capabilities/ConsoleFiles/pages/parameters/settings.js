@@ -1,4 +1,4 @@
-// The fields for all that a parameter has besides its name, value and tags.
+// The form fields for a parameter's settings other than name, value and tags.
 
 import { keyChooser } from "../keys/keys.js";
 import { field, input, select, textarea, withLineEnds } from "../ui/forms.js";
@@ -17,7 +17,7 @@ const DATA_TYPES = `text boolean integer float binary hostname email ipv4-addres
   aws:ssm:integration`.split(/\s+/);
 const FRESH = { Type: "String", Tier: "Standard", DataType: "text" };
 
-/** `read` gives only the members of PutParameter that differ from `old`, since a write keeps the others. */
+/** `read` returns only the PutParameter members that differ from `old`, since a write preserves the others. */
 export function settingsEditor(old = FRESH) {
   const type = select(TYPES, { value: old.Type, onchange: () => (encryption.hidden = type.value !== SECURE) });
   const description = textarea({ rows: 2, maxlength: 1024, value: old.Description });

@@ -1,4 +1,4 @@
-// How a program gets this parameter. The snippets follow docs/use/parameters.md, and never hold a value.
+// Code snippets that read this parameter. They follow docs/use/parameters.md and never contain a value.
 
 import { session } from "../api/session.js";
 import { shellWord, variableOf } from "../secrets/usage.js";
@@ -8,7 +8,7 @@ import { card } from "../ui/layout.js";
 
 const where = () => `--endpoint-url ${shellWord(location.origin)} --region ${shellWord(session.region)}`;
 
-/** Like DB_HOST for /prod/db/host. */
+/** Derives an environment variable name, such as DB_HOST for /prod/db/host. */
 const variable = (path) => variableOf(path.split("/").slice(-2).join(" "), "VALUE");
 
 const WAYS = {
@@ -24,7 +24,7 @@ const WAYS = {
     ].join("\n"),
 };
 
-/** `path`: a valid name with its first slash, so it needs no escaping in Python. */
+/** `path` must be a valid name with its leading slash, so that it needs no escaping in Python. */
 export function usageCard(path) {
   const place = h("div");
   const ways = switcher("Way to use it", Object.keys(WAYS), "conclave run", (way) => fill(place, copyable(WAYS[way](path), "the code")));

@@ -1,4 +1,4 @@
-// A parameter's value. That of a SecureString is decrypted only on a click.
+// Shows and edits a parameter's value. A SecureString is decrypted only on a click.
 
 import { missingRight } from "../api/rights.js";
 import { ifAllowed, ssm, unless } from "../api/services.js";
@@ -30,7 +30,7 @@ export async function valueCard(parameter) {
   return card("Value", [toggle, copier, editor], place);
 }
 
-/** Undefined if the parameter has just become a SecureString. */
+/** Renders a plaintext value. Returns undefined if the parameter has meanwhile become a SecureString. */
 async function plainValue({ Name }) {
   const { Type, Value } = (await ssm("GetParameter", { Name })).Parameter;
   if (Type === SECURE) return undefined;
@@ -38,7 +38,7 @@ async function plainValue({ Name }) {
 }
 
 async function edit(parameter) {
-  // Somebody may be allowed to write a value but not to read it, and a value whose key is gone can still be replaced.
+  // The caller may be allowed to write a value but not read it, and a value whose key is gone can still be replaced.
   const old = await unless("InvalidKeyId", ifAllowed(fetchValue(parameter)));
   const [base, text] = [old ?? parameter, old?.text ?? ""];
   const editor = base.Type === SECURE && toPairs(text) ? valueEditor(text, { isMasked: true }) : editorFor(base.Type, text);

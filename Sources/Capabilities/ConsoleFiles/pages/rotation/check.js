@@ -1,4 +1,4 @@
-// The check of a function and its login, as `conclave rotation check` makes it. It changes no password.
+// Tests a rotation function and its login, as `conclave rotation check` does. No password is changed.
 
 import { now } from "../api/node.js";
 import { conclave } from "../api/services.js";
@@ -10,7 +10,7 @@ import { permitRotation } from "./lambda.js";
 import { extendRole, hasOwnRole } from "./role.js";
 import { knownRunners, runnerNotice } from "./runners.js";
 
-/** By the words of the built-in functions' errors. */
+/** Maps phrases in the built-in functions' error messages to advice. */
 const ADVICE = {
   "The secret cannot be rotated": "Edit the secret's value, then check again.",
   "The secret does not hold a JSON": "Store a JSON object. For a random plain value, create another function that replaces the whole value.",
@@ -27,25 +27,34 @@ export function errorText(detail) {
 
 export const checkNeeds = (secret, functionARN) => [["conclave:TestRotation", secret.ARN], ["lambda:InvokeFunction", functionARN]];
 
-/** Gives the version that the check's events name. Without a function, it checks the one that the secret has. */
+/**
+ * Starts a check and returns the version ID that its events carry. Without `FunctionName`, checks the secret's current
+ * function.
+ */
 export async function startCheck(secret, FunctionName) {
   return (await conclave("TestRotation", { SecretId: secret.ARN, FunctionName, WhileFailing: "Check" })).VersionId;
 }
 
-/** The last event of a check, once it has ended. */
+/** Returns a check's final event, or undefined while the check is still running. */
 function resultOf(rotation, version) {
   const last = rotation.Events.findLast((event) => event.VersionId === version && event.Kind.startsWith("test"));
   if (rotation.Checking || last?.Kind === "testStarted") return undefined;
   return last ?? { Kind: "testFailed", Date: now() / 1000, Detail: "Newer events have replaced the result. Check again." };
 }
 
-/** `isFresh`: the caller has just run the check. An earlier success may be of another function or value, so it is not green. */
+/**
+ * Renders a check's result. `isFresh` means that the caller has just run the check. An earlier success may apply to
+ * another function or value, so it is not shown in green.
+ */
 export function resultNotice({ Kind, Detail, Date }, { isFresh } = {}) {
   if (Kind === "testSucceeded") return notice(isFresh ? "good" : "", ["The check passed ", ago(Date), "."], Detail && h("p", Detail));
   return notice("bad", ["The check failed ", ago(Date), "."], errorText(Detail));
 }
 
-/** What the console itself can do about a refusal: the function may have been made for other secrets, or only by half. */
+/**
+ * Offers a fix for an access denial that the console can repair: the function may have been created for other secrets,
+ * or its setup may be incomplete.
+ */
 function remedy(error, secret, fn, again) {
   const offer = (label, needs, change) => button(label, () => change().then(again), { needs });
   if (error.code !== "AccessDenied") return undefined;
@@ -59,7 +68,10 @@ function remedy(error, secret, fn, again) {
   return [notice("bad", "The function's role may not rotate this secret.", h("p", h("code", error.message))), extend];
 }
 
-/** `fn` has at least `FunctionName` and `FunctionArn`. `onResult` learns whether the last check has passed. */
+/**
+ * Creates the check's button and result area. `fn` has at least `FunctionName` and `FunctionArn`. `onResult` receives
+ * whether the latest check passed.
+ */
 export async function checker(secret, fn, onResult) {
   const place = h(".stack.outcome", { role: "status" });
   let isKnown;

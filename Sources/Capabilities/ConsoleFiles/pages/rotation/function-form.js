@@ -1,4 +1,4 @@
-// The form that makes a built-in function for a secret.
+// The form that creates a built-in rotation function for a secret.
 
 import { missingRight } from "../api/rights.js";
 import { secrets } from "../api/services.js";
@@ -14,13 +14,14 @@ import { secretField } from "./secret-field.js";
 
 const FUNCTION_RIGHTS = ["lambda:GetFunctionConfiguration", "lambda:CreateFunction", "lambda:AddPermission", "iam:PassRole"];
 const ROLE_RIGHTS = ["iam:CreateRole", "iam:GetRole", "iam:UpdateAssumeRolePolicy", "iam:PutRolePolicy"];
-/** The name of the role adds "@" and the region, and may have 64 characters. */
+/** Leaves room for the role name, which appends "@" and the region and is limited to 64 characters. */
 const PROPOSED_NAME_LENGTH = 40;
 
 const text = (control) => control.value.trim();
 
-// Each part has its `content`, and `more` for the folded settings. `read` gives its `variables`, and the secrets that it is `reading`.
-// `finish` changes the secret to suit the function, and `prepare` throws if that cannot work.
+// Each form part has `content`, and `more` for the collapsed settings. `read` returns the function's `variables` and,
+// as `reading`, the secrets that it needs to read. `finish` updates the secret to suit the function, and `prepare`
+// throws beforehand if that would fail.
 
 function passwordPart() {
   const [length, excluded] = [input({ type: "number", min: 1, max: 4096, placeholder: 32 }), input({ placeholder: ":/@\"'\\" })];
@@ -67,7 +68,8 @@ function administratorPart(secret, isRequired) {
   const administrator = secretField("Administrator's secret", about, { required: isRequired });
   const writes = checkbox({ checked: true });
   const newValue = async () => administrator.read() && writes.checked && withAdministrator(secret, administrator.read());
-  // Last of all, so that a refused function leaves the value as it was: another function may rotate it now.
+  // Runs last, so that the value stays unchanged if creating the function fails: another function may currently rotate
+  // the secret.
   async function finish() {
     const SecretString = await newValue();
     if (SecretString) await secrets("PutSecretValue", { SecretId: secret.ARN, ClientRequestToken: crypto.randomUUID(), SecretString });
@@ -83,7 +85,7 @@ function administratorPart(secret, isRequired) {
   };
 }
 
-/** The secret's value with that masterarn. Undefined if the value has it already. */
+/** Returns the secret's value with `masterarn` set to `administrator`, or undefined if it already has that value. */
 async function withAdministrator({ ARN: SecretId, Name }, administrator) {
   const keeper = await secrets("DescribeSecret", { SecretId: administrator });
   const { SecretString: old = "", VersionId } = await secrets("GetSecretValue", { SecretId });
@@ -92,7 +94,7 @@ async function withAdministrator({ ARN: SecretId, Name }, administrator) {
   if (pairs.some(({ Key, Value }) => Key === "masterarn" && [keeper.Name, keeper.ARN].includes(Value))) return undefined;
   const described = await secrets("DescribeSecret", { SecretId });
   const isSettled = !pendingVersion(described) && currentVersion(described) === VersionId;
-  // A new current value would abandon the rotation, or bring back a password that has just been replaced.
+  // Writing a new current value would abandon the rotation, or restore a password that has just been replaced.
   if (!isSettled) throw new Error(`${Name} is being rotated or changed. Try again when that has ended.`);
   return withPairs(old, [...pairs.filter(({ Key }) => Key !== "masterarn"), { Key: "masterarn", Value: administrator }]);
 }
@@ -103,7 +105,10 @@ function partsOf(kindName, secret) {
   return [kindName === "generated" && memberPart(), administrator && administratorPart(secret, administrator === "required"), passwordPart()];
 }
 
-/** Somebody whose check has failed comes back to make a better function, and the first one has the secret's name. */
+/**
+ * Proposes an unused function name based on the secret's name. After a failed check, users often create a second
+ * function, and the first has already taken the plain name.
+ */
 async function proposedName(secret) {
   const plain = secret.Name.replace(/[^\w-]/g, "-").slice(0, PROPOSED_NAME_LENGTH);
   const taken = new Set((await functionsIfAllowed()).map((fn) => fn.FunctionName));
@@ -112,7 +117,7 @@ async function proposedName(secret) {
   return name;
 }
 
-/** `done` takes the name of the new function. */
+/** `done` receives the name of the new function. */
 export async function functionForm(secret, kindName, back, done) {
   const { engine } = KINDS.get(kindName);
   const parts = partsOf(kindName, secret).filter(Boolean);

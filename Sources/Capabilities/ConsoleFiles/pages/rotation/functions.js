@@ -59,7 +59,7 @@ export async function functionsView() {
   const roleName = (fn) => fn.Role.split("/").at(-1);
   const columns = {
     Function: (fn) => h("div", h("strong", fn.FunctionName), h("small", kindInWords(fn))),
-    // A count of only the first rotations would mislead.
+    // Show the column only if all rotations are loaded, since a partial count would mislead.
     ...(listed && !listed.next && { Rotates: rotates }),
     Role: (fn) => link(roleName(fn), "access", "roles", roleName(fn)),
     Runner: runner,

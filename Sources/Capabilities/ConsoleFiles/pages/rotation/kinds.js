@@ -3,7 +3,10 @@
 const ONE_USER = "The user changes its own password. The old password fails at once.";
 const TWO_USERS = "Two users take turns, so the old password works until the next rotation. Needs an administrator.";
 
-/** `engine`: what the secret's member of that name says. `administrator`: whether the kind uses a second login. */
+/**
+ * `engine` is the required value of the secret's `engine` member. `administrator` says whether the kind requires or
+ * optionally uses a second login.
+ */
 export const KINDS = new Map([
   ["postgresql-single-user", { title: "PostgreSQL, one user", about: ONE_USER, engine: "postgres" }],
   ["postgresql-alternating-users", { title: "PostgreSQL, alternating users", about: TWO_USERS, engine: "postgres", administrator: "required" }],
@@ -20,7 +23,7 @@ export const KINDS = new Map([
   ["url", { title: "HTTPS endpoint", about: "Your own service gets a signed request for each step." }],
 ]);
 
-/** Undefined for a program. */
+/** Returns a function's built-in kind, or undefined for a custom program. */
 const kindOf = ({ Handler }) => [...KINDS].find(([name]) => Handler === `conclave.${name}`)?.[1];
 
 export const kindInWords = (fn) => kindOf(fn)?.title ?? `Program (${fn.Runtime})`;

@@ -1,11 +1,11 @@
-// Functions, by the calls of Lambda's API that `conclave function` makes.
+// Manages functions with the same Lambda API calls as `conclave function`.
 
 import { call } from "../api/client.js";
 import { missingRight } from "../api/rights.js";
 import { all, unless } from "../api/services.js";
 import { hasOwnRole, makeRole, removeRole } from "./role.js";
 
-/** A name has no character that a path or a query would have to encode. */
+/** Valid names contain no characters that need URL encoding. */
 export const NAME_PATTERN = "[A-Za-z0-9_\\-]{1,64}";
 
 const lambda = (action, method, path, members, query = "") =>
@@ -18,16 +18,19 @@ export function listFunctions() {
   return all(page, "ListFunctions", "Functions");
 }
 
-/** For pages that can do without. They do not ask in vain: such refusals would bury those that matter in the audit trail. */
+/**
+ * Lists functions for pages that can do without them. Skips the call if it would be denied, since such denials would
+ * bury the important ones in the audit trail.
+ */
 export const functionsIfAllowed = async () => ((await missingRight(["lambda:ListFunctions", "*"])) ? [] : listFunctions().catch(() => []));
 
-/** Undefined if there is none. */
+/** Returns a function's configuration, or undefined if the function does not exist. */
 export async function findFunction(name) {
   if (!new RegExp(`^${NAME_PATTERN}$`).test(name)) return undefined;
   return unless("ResourceNotFound", lambda("GetFunctionConfiguration", "GET", `/${name}/configuration`));
 }
 
-/** The description of a function says which secret it was made for, so that anybody can resume the set-up. */
+/** A function's description names the secret that it was created for, so that any user can resume the setup. */
 export const descriptionFor = (secret) => `Created for ${secret.Name}`.slice(0, 256);
 
 export function permitRotation(name) {
@@ -36,8 +39,10 @@ export function permitRotation(name) {
 }
 
 /**
- * The function, its role unless `role` names one, and the permission for Secrets Manager. After a failure it removes what it has made.
- * `prepare` runs once the name is known to be free, and `finish` once all is made. Either may throw.
+ * Creates the function, its role (unless `role` names one), and the invoke permission for Secrets Manager. Rolls these
+ * back on failure.
+ *
+ * `prepare` runs once the name is known to be free, and `finish` after everything is created. Either may throw.
  */
 export async function createFunction({ name, kind, description, variables, role, rotating, reading, prepare, finish }) {
   if (await findFunction(name)) throw new Error(`The function ${name} exists. Choose another name, or go back and use that function.`);
@@ -59,7 +64,7 @@ export async function createFunction({ name, kind, description, variables, role,
       throw error;
     });
   } catch (error) {
-    // The first error is the one to tell.
+    // Ignore cleanup failures, so that the original error is reported.
     if (!role) await findFunction(name).then((found) => found ?? removeRole(name)).catch(() => {});
     throw error;
   }

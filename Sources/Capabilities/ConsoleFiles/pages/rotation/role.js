@@ -1,4 +1,5 @@
-// The role of a function, exactly as `conclave function create` makes it. Its path tells it from roles that others made.
+// Manages a function's role, exactly as `conclave function create` does. The role's path distinguishes it from roles
+// created by others.
 
 import { iam, unless } from "../api/services.js";
 import { ownARN, session } from "../api/session.js";
@@ -8,10 +9,10 @@ const PolicyName = "rotation";
 const policy = (Statement) => JSON.stringify({ Version: "2012-10-17", Statement });
 const TRUST = policy([{ Effect: "Allow", Action: "sts:AssumeRole", Principal: { Service: "lambda.amazonaws.com" } }]);
 
-/** IAM has no regions. */
+/** Builds an ARN in the caller's account and region. IAM ARNs have no region. */
 export const arnOf = (service, resource) => ownARN(service, service === "iam" ? "" : session.region, resource);
 
-/** Regions may share their roles, and have functions of the same name. */
+/** Includes the region, since regions may share roles while each has a function of the same name. */
 const roleName = (functionName) => `${functionName}@${session.region}`;
 const roleARN = (functionName) => arnOf("iam", `role${PATH}${roleName(functionName)}`);
 export const hasOwnRole = (fn) => fn.Role === roleARN(fn.FunctionName);
@@ -31,10 +32,10 @@ async function exists(functionName) {
   return found?.Role.Arn === roleARN(functionName);
 }
 
-/** `rotating`, `reading`: names of secrets, which may have `*`. Gives the role's ARN. */
+/** Creates the role and returns its ARN. `rotating` and `reading` are secret names, which may contain `*`. */
 export async function makeRole(functionName, rotating, reading) {
   const RoleName = roleName(functionName);
-  // One that is there was left by a set-up that broke off.
+  // An existing role may be left over from an interrupted setup, and is reused.
   await unless("EntityAlreadyExists", iam("CreateRole", { RoleName, Path: PATH, AssumeRolePolicyDocument: TRUST }));
   if (!(await exists(functionName))) throw new Error(`Another role is called ${RoleName}. Choose another name for the function.`);
   await iam("UpdateAssumeRolePolicy", { RoleName, PolicyDocument: TRUST });
@@ -44,7 +45,7 @@ export async function makeRole(functionName, rotating, reading) {
   return roleARN(functionName);
 }
 
-/** Lets the role rotate one more secret. What somebody has written into its policy stays. */
+/** Allows the role to rotate one more secret. Manual edits to its policy are preserved. */
 export async function extendRole(functionName, secretName) {
   const RoleName = roleName(functionName);
   const old = JSON.parse(decodeURIComponent((await iam("GetRolePolicy", { RoleName, PolicyName })).PolicyDocument));

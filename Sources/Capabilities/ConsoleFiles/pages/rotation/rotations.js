@@ -18,7 +18,7 @@ const VIEWS = new Map([
   ["functions", functionsView],
   ["runners", runnersView],
 ]);
-/** The order of the list. */
+/** The list's sort order: a rotation is ranked by the first predicate that it matches. */
 const RANKS = [
   (each) => each.RotationEnabled && each.FailingSince,
   (each) => each.RotationEnabled && each.NextRotationDate * 1000 < now(),

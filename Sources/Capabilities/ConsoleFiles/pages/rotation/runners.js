@@ -1,4 +1,4 @@
-// The runners that execute functions, and what to do when there is none.
+// Shows the runners that execute functions, and how to start one if there is none.
 
 import { missingRight } from "../api/rights.js";
 import { conclave } from "../api/services.js";
@@ -7,30 +7,36 @@ import { copyable } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
 import { badge, card, count, live, quiet, table } from "../ui/layout.js";
 
-/** A runner asks every second, and moves to another node after eight. */
+/** A runner polls every second, and fails over to another node after eight seconds. */
 const SILENT_SECONDS = 10;
 
 const isAsking = (runner) => runner.SecondsSinceSeen <= SILENT_SECONDS;
 const mayRun = (runner, name) => !name || !runner.Functions || runner.MoreFunctions || runner.Functions.includes(name);
 
-/** Undefined if the node does not tell: pages then cannot say whether a runner is there. */
+/**
+ * Returns the ListRunners response, or undefined if it is unavailable, in which case pages cannot tell whether a runner
+ * exists.
+ */
 export async function knownRunners() {
   if (!(await missingRight(["conclave:ListRunners", "*"]))) return conclave("ListRunners").catch(() => undefined);
 }
 
-/** Whether a runner is there for the function of that name, or for any; undefined if that is unknown. A runner without room asks for nothing. */
+/**
+ * Whether a runner is available for the named function, or for any function if `name` is omitted; undefined if unknown.
+ * A runner at full capacity does not poll, so running invocations count too.
+ */
 export function hasRunner(known, name) {
   if (known?.Runners.some((runner) => mayRun(runner, name) && (isAsking(runner) || runner.Running))) return true;
   return known?.Complete ? false : undefined;
 }
 
-/** A runner calls only the hosts that it is given. */
+/** Returns the option that allows an HTTPS function's host, since a runner calls only hosts on its allow list. */
 function hostOption(fn) {
   const host = fn?.Handler === "conclave.url" && fn.Environment?.Variables?.URL?.match(/^https:\/\/([\w.:-]+)(\/|$)/)?.[1];
   return host && `--allow-url-host=${host}`;
 }
 
-/** `fn`: the configuration of the function that it is for, if that is known. */
+/** Renders instructions for starting a runner. `fn` is the function's configuration, if known. */
 function howToStart(fn) {
   const command = [
     `conclave function runner --endpoint-url '${location.origin}' --region ${session.region}`,
@@ -45,7 +51,9 @@ function howToStart(fn) {
   ];
 }
 
-/** Nothing while a runner is there. Where that is unknown, only for somebody whose step `isWaiting`. */
+/**
+ * Returns a warning if no runner is available. If the runners are unknown, returns a hint only when a step `isWaiting`.
+ */
 export function runnerNotice(known, { name, fn, isWaiting } = {}) {
   if (!known) return isWaiting && notice("", "If the wait lasts, no runner is running.", howToStart(fn));
   if (hasRunner(known, name)) return undefined;

@@ -1,4 +1,4 @@
-// Choosing a schedule, with the dates that the node would rotate on.
+// The schedule editor, with a preview of the rotation dates that the node computes.
 
 import { conclave, secrets } from "../api/services.js";
 import { fill, h } from "../ui/dom.js";
@@ -18,7 +18,7 @@ const labelled = (values, label) => Object.fromEntries(values.map((value) => [va
 const range = (first, last) => Array.from({ length: last - first + 1 }, (_, index) => first + index);
 const titled = (words, label) => labelled(Object.keys(words), (key) => label(words[key]));
 
-/** By field: its label, its control and its hint. */
+/** Returns the label, control and optional hint for each field name. */
 function makeControls() {
   return {
     days: ["Days", input({ type: "number", min: 1, max: 1000, required: true, value: 30 })],
@@ -42,7 +42,10 @@ function dates(rotations) {
   return h(".dates", table(rotations, columns, "Without a schedule, the secret rotates only on demand."));
 }
 
-/** `secret` has the present `RotationRules`, if any. `read` gives members of RotateSecret. */
+/**
+ * Creates the editor. `secret` has the current `RotationRules`, if any. `read` returns members of a RotateSecret
+ * request.
+ */
 export async function scheduleEditor(secret, { rotatesNow }) {
   const old = secret.RotationRules;
   const [rhythmName, values] = parse(expressionOf(old) ?? "rate(30 days)");
@@ -65,7 +68,7 @@ export async function scheduleEditor(secret, { rotatesNow }) {
 
   showFields();
   const untouched = expressionOf(old) && JSON.stringify(rules());
-  // Rules that Terraform wrote stay as they are written, and keep their next window.
+  // Omit unchanged rules, so that rules written by Terraform keep their exact form and their next window.
   const read = () => ({ RotationRules: JSON.stringify(rules()) === untouched ? undefined : rules(), RotateImmediately: atOnce.checked });
 
   async function describe() {

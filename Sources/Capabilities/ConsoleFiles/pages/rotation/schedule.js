@@ -1,4 +1,4 @@
-// Schedules in words. Only the node computes dates, and only the node decides which expression is valid.
+// Parses and describes rotation schedules. Only the node computes dates and validates expressions.
 
 import { count } from "../ui/layout.js";
 
@@ -8,11 +8,14 @@ export const clock = (hour) => `${String(hour).padStart(2, "0")}:00`;
 
 const [HOUR, WEEKDAY] = ["(?<hour>1?\\d|2[0-3])", `(?<weekday>${Object.keys(WEEKDAYS).join("|")})`];
 const IN_MONTHS = "(?<months>\\*|1/3)";
-// A window opens at that hour, and each secret has its own moment in it.
+// The rotation window opens at this hour; each secret rotates at its own time within the window.
 const from = (hour) => `from ${clock(hour)} UTC`;
 const period = (months) => (months === "*" ? "each month" : "January, April, July and October");
 
-/** `write` and `words` take the `fields`, which are also the groups of `pattern`. */
+/**
+ * The kinds of schedule. `write` builds the expression and `words` describes it. Both take the values of `fields`,
+ * which are also the named groups of `pattern`.
+ */
 export const RHYTHMS = {
   days: {
     title: "After a number of days",
@@ -67,7 +70,7 @@ export const RHYTHMS = {
 
 export const expressionOf = (rules) => rules?.ScheduleExpression ?? (rules?.AutomaticallyAfterDays && `rate(${rules.AutomaticallyAfterDays} days)`);
 
-/** The first rhythm that can say it, and the values of its fields. */
+/** Returns the name of the first entry of `RHYTHMS` that matches the expression, and its field values. */
 export function parse(expression) {
   const matches = Object.entries(RHYTHMS).map(([name, { pattern }]) => [name, expression.match(`^${pattern}$`)?.groups]);
   return matches.find(([, values]) => values);

@@ -1,4 +1,4 @@
-// A field for the name of a secret, which suggests the names that contain what is typed.
+// An input for a secret's name, which suggests names that contain the typed text.
 
 import { conclave } from "../api/services.js";
 import { fill, h, newID } from "../ui/dom.js";
@@ -14,7 +14,7 @@ export function secretField(label, hint, attributes) {
 
   async function suggest() {
     const Text = read();
-    // Without suggestions one can still type the name.
+    // Ignore errors, since the user can still type the name without suggestions.
     const { SecretList = [] } = await conclave("SearchSecrets", { Text, MaxResults: 20 }).catch(() => ({}));
     if (Text === read()) fill(list, SecretList.map(({ Name }) => h("option", { value: Name })));
   }

@@ -1,4 +1,5 @@
-// Setting up a rotation. Each step has an address, and all that earlier steps made is in the cluster, so a set-up can be resumed anywhere.
+// The rotation setup wizard. Each step has its own URL and stores its results in the cluster, so a setup can be resumed
+// from any browser.
 
 import { conclave, ifAllowed, secrets } from "../api/services.js";
 import { isReplica } from "../secrets/badges.js";
@@ -20,12 +21,15 @@ const EXISTING = { title: "An existing function", about: "One that rotates other
 
 const isOwn = (secret) => secret.ARN.startsWith(arnOf("secretsmanager", ""));
 
-/** A name would mean the secret of this account, also on the page of another account's. */
+/**
+ * Returns the wizard's URL. A secret in another account is identified by ARN, since a name would resolve in the
+ * caller's account.
+ */
 export const setupAddress = (secret, query) => address("rotation", "setup", { secret: isOwn(secret) ? secret.Name : secret.ARN, ...query });
 const goTo = (secret, query) => void (location.hash = setupAddress(secret, query));
 const backTo = (secret, query) => button("Back", () => goTo(secret, query));
 
-/** Offers to go on with the function that was made for a secret which does not use it yet. */
+/** Offers to resume the setup if a function was created for this secret but the secret does not use it yet. */
 export async function resumeNotice(secret) {
   const functions = isOwn(secret) ? await functionsIfAllowed() : [];
   const made = functions.filter((fn) => fn.Description === descriptionFor(secret)).toSorted((a, b) => a.LastModified.localeCompare(b.LastModified));
@@ -62,7 +66,7 @@ async function stepFor(secret, { kind, function: name, step }) {
   return [0, "What does this secret hold?", await kindStep(secret)];
 }
 
-/** Somebody may be allowed to use a function, and not to read its configuration. */
+/** Looks up a function by name. The caller may be allowed to use it without being allowed to read its configuration. */
 async function functionCalled(name) {
   const fn = await findFunction(name).catch((error) => {
     if (error.code !== "AccessDenied") throw error;

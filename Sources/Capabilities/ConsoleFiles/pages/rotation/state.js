@@ -1,15 +1,15 @@
-// What an answer of DescribeRotation or ListRotations says, for the tab and for the list.
+// Interprets DescribeRotation and ListRotations responses, for the rotation tab and the rotation list.
 
 import { conclave } from "../api/services.js";
 import { rotationBadge } from "../secrets/badges.js";
 import { h, notice } from "../ui/dom.js";
 import { badge } from "../ui/layout.js";
 
-/** One call examines 2,500 secrets at most, and gives 100 rotations. */
+/** Limits for one load. A single call examines at most 2,500 secrets and returns at most 100 rotations. */
 const CALLS_AT_ONCE = 4;
 const ROWS_AT_ONCE = 100;
 
-/** A paused rotation needs its function to be resumed. */
+/** Whether a rotation still needs its function. A paused one does, in order to resume. */
 export const usesFunction = (rotation) => !["off", "replica"].includes(rotation.State);
 
 export function stateBadge(rotation) {
@@ -24,7 +24,7 @@ export function clusterPauseNotice(rotation) {
   return notice("warn", "All rotations are paused.", advice);
 }
 
-/** The next rotations by name, without scanning all secrets of a large account. */
+/** Loads the next batch of rotations in name order, without scanning all secrets of a large account. */
 export async function someRotations(NextToken) {
   const rotations = [];
   for (let calls = 0; calls < CALLS_AT_ONCE && rotations.length < ROWS_AT_ONCE; calls++) {

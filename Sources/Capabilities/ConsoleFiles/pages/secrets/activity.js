@@ -1,13 +1,16 @@
-// What the audit trail knows of a secret.
+// Audit trail lookups for a secret.
 
 import { caller, lookUp, roleOf } from "../audit/records.js";
 
 export { trailProblem } from "../audit/records.js";
 
-/** A version has the time of the call that made it, or of the start of its rotation. So only this much of the trail is searched. */
+/**
+ * The search window around a version's creation time, which is the time of the call that created it or of the start of
+ * its rotation.
+ */
 const [SECONDS_BEFORE, SECONDS_AFTER] = [2, 60];
 
-/** Undefined if the trail does not have the call. */
+/** Returns who created a version, or undefined if the call is not in the audit trail. */
 export async function makerOf(secret, { VersionId, CreatedDate }) {
   const { records } = await lookUp("VersionId", VersionId, { StartTime: CreatedDate - SECONDS_BEFORE, EndTime: CreatedDate + SECONDS_AFTER });
   const writes = records.filter((record) => ["CreateSecret", "PutSecretValue", "UpdateSecret"].includes(record.eventName));

@@ -1,4 +1,4 @@
-// What stands out about a secret: deletion, rotation, expiry and replication.
+// Status badges for a secret: deletion, rotation, expiry and replication.
 
 import { now } from "../api/node.js";
 import { conclave } from "../api/services.js";
@@ -11,14 +11,20 @@ const UNDER_WAY = { waiting: ["Rotation waiting", "warn"], running: ["Rotating"]
 
 export const isReplica = (secret) => Boolean(secret.PrimaryRegion) && secret.PrimaryRegion !== session.region;
 
-/** Copies of up to 100 answers of DescribeSecret or ListSecrets, with what only the search knows. If it fails, their state stays unknown. */
+/**
+ * Returns copies of up to 100 DescribeSecret or ListSecrets results, with the state fields that only SearchSecrets
+ * provides. If the search fails, those fields are absent.
+ */
 export async function withState(secrets) {
   const Names = secrets.map((secret) => secret.Name);
   const answer = Names.length ? await conclave("SearchSecrets", { Names, IncludePlannedDeletion: true }).catch(() => undefined) : undefined;
   return secrets.map((secret) => ({ ...answer?.SecretList.find((found) => found.ARN === secret.ARN), ...secret }));
 }
 
-/** Green only for a secret whose last rotation has succeeded, and whose next is neither overdue nor held by a pause of the cluster. */
+/**
+ * Returns the rotation badge. It is green only if the last rotation succeeded and the next is neither overdue nor
+ * blocked by a cluster-wide pause.
+ */
 export function rotationBadge(secret) {
   const state = secret.RotationState;
   if (secret.DeletedDate || isReplica(secret)) return undefined;

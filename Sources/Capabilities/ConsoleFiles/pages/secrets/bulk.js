@@ -1,4 +1,4 @@
-// Selecting several secrets, and changing them all.
+// Multi-selection of secrets, and bulk actions on the selection.
 
 import { ifAllowed, secrets } from "../api/services.js";
 import { session } from "../api/session.js";
@@ -12,11 +12,17 @@ import { inTurns } from "../ui/turns.js";
 const REPLICA_WAIT_MILLISECONDS = 10_000;
 const REPLICA_PAUSE_MILLISECONDS = 250;
 
-/** The last selection, and the address of its list. No other list gets it, where nobody would expect it. */
+/**
+ * The last selection and the URL of its list. It is restored only for that list, since it would be unexpected in any
+ * other.
+ */
 let kept;
 session.addEventListener("end", () => kept?.chosen.clear());
 
-/** It outlasts paging, searching and Back. `reload` shows the list anew, and `place` gives its address. */
+/**
+ * Creates a selection that survives paging, searching and Back. `reload` redraws the list, and `place` returns the
+ * list's URL.
+ */
 export function newSelection(reload, place) {
   const chosen = kept?.place === place() ? kept.chosen : new Map();
   let boxes = new Map();
@@ -36,7 +42,8 @@ export function newSelection(reload, place) {
     Object.assign(every, { checked: checked > 0 && checked === boxes.size, indeterminate: checked > 0 && checked < boxes.size });
     everyField.hidden = !boxes.size;
     const all = [...chosen.values()];
-    // Among several, a refusal for one must not block the others.
+    // Disable the button only if the action is denied for every selected secret, so that one denial does not block the
+    // rest.
     const offer = (label, right, open, tone) =>
       button(label, () => open(all, settle), { of: "selected", tone, needs: [`secretsmanager:${right}`, all.map(({ ARN }) => ARN)] });
     const clear = () => {
@@ -59,11 +66,11 @@ export function newSelection(reload, place) {
 
   return {
     bar: h(".selection.row.spread", everyField, actions),
-    /** The secrets that are on the page now. */
+    /** Sets the secrets on the current page. */
     show(some) {
       const boxOf = (secret) => checkbox({ "aria-label": `Select ${secret.Name}`, onchange: ({ target }) => set([secret], target.checked) });
       boxes = new Map(some.map((secret) => [secret, boxOf(secret)]));
-      // Those that are selected may have changed since.
+      // Refresh the selected entries, whose secrets may have changed since they were selected.
       set(some.filter((secret) => chosen.has(secret.ARN)), true);
     },
     box: (secret) => h("label.check", boxes.get(secret)),
@@ -71,8 +78,9 @@ export function newSelection(reload, place) {
 }
 
 /**
- * Asks once, then changes each secret by a call of its own. `prepare` reads the form, and gives the steps for one secret.
- * After a partial failure the dialog stays, says which secrets failed and why, and submits only those again.
+ * Asks for confirmation once, then changes each secret with separate calls. `prepare` reads the form and returns the
+ * steps to run for each secret. After a partial failure the dialog stays open, lists the failed secrets with reasons,
+ * and retries only those.
  */
 function askForAll(all, settle, { verb, content, label = verb, tone, prepare, done }) {
   let left = all;
@@ -82,7 +90,7 @@ function askForAll(all, settle, { verb, content, label = verb, tone, prepare, do
 
   async function change() {
     const errors = new Map();
-    // Those that have passed all steps so far. Closing the dialog leaves the others out.
+    // The secrets that have passed every step so far. Closing the dialog skips any that have not been started.
     let succeeded = left;
     for (const step of prepare()) {
       const passed = [];
@@ -140,7 +148,9 @@ async function replicate(all, settle) {
   askForAll(all, settle, { verb: "Replicate", content, prepare, done: (what) => `Replicated ${what}.` });
 }
 
-/** The other region accepts or refuses a replica only after the call has returned. */
+/**
+ * Polls until the replica is in sync, since the other region accepts or rejects it only after the call has returned.
+ */
 async function awaitReplica({ ARN }, region, deadline) {
   for (;;) {
     const described = await ifAllowed(secrets("DescribeSecret", { SecretId: ARN }));
@@ -153,7 +163,7 @@ async function awaitReplica({ ARN }, region, deadline) {
   }
 }
 
-/** The field for the days until a deletion is final. `them`: the word for what is deleted. */
+/** Creates the field for the recovery window in days. `them` is the hint's pronoun for what is being deleted. */
 export function waitingPeriod(them) {
   const days = input({ type: "number", min: 7, max: 30, value: 30, required: true });
   return { element: field("Waiting period in days", days, `7 to 30. You can restore ${them} until then.`), read: () => days.valueAsNumber };

@@ -1,4 +1,4 @@
-// Two folders side by side. The page shows names of secrets and of members, and never a value.
+// Compares two folders side by side. The page shows secret names and JSON keys, but never values.
 
 import { conclave } from "../api/services.js";
 import { session } from "../api/session.js";
@@ -15,7 +15,7 @@ import { isInBoth, lacking, pairUp, readMembers, takeMembers, verdict } from "./
 const PAGE_SIZE = 100;
 const RANKS = { different: 0, unknown: 1, unread: 2, same: 3 };
 
-/** Of the last comparison, so that Back need not read the values again. */
+/** The rows of the last comparison, cached so that Back does not have to read the values again. */
 let lastRows = [];
 session.addEventListener("end", () => (lastRows = []));
 

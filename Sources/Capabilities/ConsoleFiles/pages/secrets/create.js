@@ -1,4 +1,4 @@
-// A new secret: name and value on one form, and all else folded away.
+// The form for a new secret: name and value, with all other settings collapsed.
 
 import { policyEditor } from "../access/policy-editor.js";
 import { missingRight } from "../api/rights.js";
@@ -28,7 +28,7 @@ export function createPage() {
   const [tags, key, replicas] = [pairsEditor("tag", []), keyChooser(), replicasEditor()];
   const policy = policyEditor("Policy", "", { use: "resource" });
 
-  /** Of CreateSecret, without the value. */
+  /** Returns the members of the CreateSecret request, except the value. */
   function members() {
     const Name = name.value.trim();
     if (!/^[\w/+=.@-]+$/.test(Name)) throw new Error(`Enter a name of only ${NAME_RULE}`);

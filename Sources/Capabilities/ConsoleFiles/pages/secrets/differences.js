@@ -1,4 +1,4 @@
-// What one folder has and another lacks.
+// Computes the differences between two folders of secrets.
 
 import { missingRight } from "../api/rights.js";
 import { secrets } from "../api/services.js";
@@ -6,10 +6,10 @@ import { parsed } from "./members.js";
 import { searchUpTo } from "./search.js";
 
 const SECRETS_MAX = 1_000;
-/** Stands for the random end of an ARN. */
+/** Placeholder for the random suffix of a secret's ARN. */
 const ANY_SUFFIX = "-AAAAAA";
 
-/** By their names within the folder. */
+/** Returns a folder's secrets, keyed by their names relative to the folder. */
 async function secretsIn(folder) {
   const { found, isWhole } = await searchUpTo(SECRETS_MAX, { Prefix: folder, IncludePlannedDeletion: true });
   if (!isWhole) throw new Error(`${folder} has more than ${SECRETS_MAX.toLocaleString("en")} secrets. Compare the folders inside it.`);
@@ -17,8 +17,9 @@ async function secretsIn(folder) {
 }
 
 /**
- * A row for each name that is in use in either folder. Each of its two `sides` has a `state`: "present" or "deleted", with the `secret`;
- * "missing"; or "hidden" if the caller could not see a secret of that name.
+ * Returns a row for each name in use in either folder. Each of the row's two `sides` has a `state`: "present" or
+ * "deleted", both with the `secret`; "missing"; or "hidden" if the caller would not be allowed to see a secret of that
+ * name.
  */
 export async function pairUp(folders) {
   const found = await Promise.all(folders.map(secretsIn));
@@ -37,8 +38,8 @@ export async function pairUp(folders) {
 export const isInBoth = (row) => row.sides.every((side) => side.state === "present");
 
 /**
- * Gives the side its `members` and the `versionID` that has them, or the `error` of the read. Nothing else of the value is kept.
- * `members` is null unless it is a JSON object.
+ * Reads one side's value and sets its `members` (the JSON keys) and `versionID`, or its `error`. Nothing else from the
+ * value is kept. `members` is null if the value is not a JSON object.
  */
 export async function readMembers(side) {
   try {
@@ -50,7 +51,7 @@ export async function readMembers(side) {
   }
 }
 
-/** Gives the sides of `rows` the members that `earlier` rows have of them, if the version that was read is still current. */
+/** Copies cached `members` from the `earlier` rows to `rows`, for each secret whose cached version is still current. */
 export function takeMembers(rows, earlier) {
   const sidesOf = (some) => some.filter(isInBoth).flatMap((row) => row.sides);
   const known = new Map(sidesOf(earlier).map((side) => [side.secret.ARN, side]));
@@ -60,13 +61,13 @@ export function takeMembers(rows, earlier) {
   }
 }
 
-/** The members that the other side has and this one lacks. */
+/** Returns the JSON keys that the other side has and the side at `index` lacks. */
 export function lacking({ sides }, index) {
   const [own, other] = [sides[index].members, sides[1 - index].members];
   return own === undefined || !other ? [] : other.filter((member) => !own?.includes(member));
 }
 
-/** "different", "unknown", "unread" while the members are not read, or "same". */
+/** Classifies a row as "different", "unknown", "unread" (its values have not been read yet) or "same". */
 export function verdict(row) {
   const some = (test) => row.sides.some(test);
   if (some((side) => side.state === "hidden" || side.error)) return "unknown";

@@ -1,4 +1,4 @@
-// A .env file, pasted or chosen, whose variables become members of a value.
+// An editor that imports the variables of a pasted or selected .env file as JSON members of a value.
 
 import { button } from "../ui/actions.js";
 import { fill, h, notice } from "../ui/dom.js";
@@ -7,7 +7,10 @@ import { count } from "../ui/layout.js";
 import { readDotenv, textOfFile } from "./dotenv.js";
 import { isSameValue, parsed, toPairs, withPairs } from "./members.js";
 
-/** A member that is a number stays one if its new value is one too. */
+/**
+ * Merges variables into pairs. A non-string member, such as a number, keeps its JSON type if the new value parses as
+ * that type.
+ */
 function merged(pairs, variables) {
   const byKey = new Map(pairs.map((pair) => [pair.Key, pair]));
   for (const [Key, Value] of variables) {
@@ -17,7 +20,10 @@ function merged(pairs, variables) {
   return [...byKey.values()];
 }
 
-/** The variables join the members of `text`. A text without members is taken for the file. */
+/**
+ * Creates the editor. Variables are merged into the JSON members of `text`; if `text` is not a JSON object, it is
+ * treated as the .env file.
+ */
 export function dotenvEditor(text) {
   const pairs = toPairs(text);
   const status = h(".stack", { role: "status" });
@@ -39,7 +45,7 @@ export function dotenvEditor(text) {
 
   async function load() {
     const [file] = chooser.files;
-    // Or choosing the same file again, once it is fixed, would do nothing.
+    // Reset the input; otherwise selecting the same file again after fixing it would fire no event.
     chooser.value = "";
     try {
       if (file) typeInto(area, await textOfFile(file));
@@ -49,14 +55,14 @@ export function dotenvEditor(text) {
   }
 
   function read(isLeaving) {
-    // A password may look like a variable or a comment.
+    // When switching editors, return unedited text as is, since a password may look like a variable or a comment.
     if (isLeaving && area.value === untouched) return text;
     const { variables, problems } = readDotenv(area.value);
     if (problems.length) throw new Error(`The .env file cannot be read. ${problems[0]}`);
     return withPairs(text, merged(pairs ?? [], variables));
   }
 
-  /** Tells whether the file needs no second look. */
+  /** Appends pasted text. Returns true if it has no errors or warnings to review. */
   function paste(file) {
     typeInto(area, area.value ? `${area.value}\n${file}` : file);
     area.focus();

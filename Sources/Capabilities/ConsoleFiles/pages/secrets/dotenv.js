@@ -1,11 +1,12 @@
-// Reads a .env file by the rules of `conclave import env` without a dialect (docs/use/import.md): what tools read differently is refused.
-// A message names only a line, since even what looks like a name may be a part of a value.
+// Parses a .env file by the rules of `conclave import env` without a dialect (docs/use/import.md): syntax that tools
+// interpret differently is rejected. Messages give only line numbers, since even what looks like a name may be part of
+// a secret value.
 
 const LENGTH_MAX = 256 * 1024;
 const PROBLEMS_MAX = 5;
 const ASSIGNMENT = /(export[ \t]+|(?!export[ \t]))([\w.-]+)([ \t]*)=/y;
 const QUOTED = /[ \t]*("[^"\\]*(?:\\[^][^"\\]*)*"|'[^']*'|`[^`]*`)([^\n]*)/y;
-/** How the values begin that sops, dotenvx, Ansible Vault, age and other tools have encrypted. */
+/** Prefixes of values encrypted by sops, dotenvx, Ansible Vault, age and other tools. */
 const ENCRYPTED = [
   ...["ENC[AES256_GCM,", "encrypted:", "!vault |", "EJ[1:", "ENC[PKCS7,", "ENC[GPG,", "ENC(", "{cipher}", "vault:v1:", "$ANSIBLE_VAULT;", "Salted__"],
   ...["age-encryption.org/", "-----BEGIN AGE ENCRYPTED FILE-----", "-----BEGIN PGP MESSAGE-----", "U2FsdGVkX1", "eyJpdiI6"],
@@ -24,7 +25,10 @@ function matchAt(pattern, text, position) {
 
 const lineAt = (text, position) => matchAt(/[^\n]*/y, text, position)[0];
 
-/** Editors on Windows write a byte order mark, or UTF-16. Without a mark, UTF-16 has a zero beside the first character. */
+/**
+ * Decodes a file as UTF-8 or UTF-16, since Windows editors may write a byte order mark or UTF-16. Without a mark,
+ * UTF-16 is detected by a zero byte in the first character.
+ */
 export async function textOfFile(file) {
   if (file.size > 2 * LENGTH_MAX) throw new Error("This file is too large: a secret holds 64 KB. Choose another file.");
   const bytes = new Uint8Array(await file.arrayBuffer());
@@ -36,7 +40,10 @@ export async function textOfFile(file) {
   }
 }
 
-/** `variables`: values by name, in the file's order. They are usable only if there are no `problems`. */
+/**
+ * Parses the text. The returned `variables` maps names to values in file order, and is valid only if `problems` is
+ * empty.
+ */
 export function readDotenv(source) {
   const [variables, firstLines, problems, warnings] = [new Map(), new Map(), [], []];
   if (source.length > LENGTH_MAX) problems.push("The text is too long: a secret holds 64 KB.");
@@ -58,7 +65,10 @@ export function readDotenv(source) {
   return { variables, problems, warnings };
 }
 
-/** Each has its `line` and `end`, a `problem` or a `name` and `value`, and as `open` the value's text if no quotation mark closes it. */
+/**
+ * Yields the file's statements. Each has `line`, `end`, and either a `problem` or a `name` and `value`. For an unquoted
+ * value, `open` holds its text.
+ */
 function* statements(text) {
   const absentEndings = new Set();
   for (let [position, line, above] = [0, 1]; position < text.length; ) {
@@ -113,7 +123,7 @@ function unquotedProblem(value, hasComment) {
   return /\$[{(]/.test(value) ? NOT_FILLED_IN : undefined;
 }
 
-/** What a shell reads without an error, but not as other tools do. */
+/** Returns a problem for text that a shell accepts but interprets differently from other tools. */
 function shellDoubt(text, isExported) {
   if (/^(\{".*\}|\[.*\])$/s.test(text) && occurrences(text, '"') > 1) return undefined;
   const doubts = {
@@ -129,13 +139,16 @@ function shellDoubt(text, isExported) {
   return doubt && ambiguous(doubt);
 }
 
-/** What finds the last line of an unquoted PEM key or JSON text that begins with `open`. */
+/** Returns a regular expression that finds the last line of an unquoted PEM key or JSON text starting with `open`. */
 function blockEnding(open) {
   if (open.includes("-----BEGIN ") && !open.includes("-----END ")) return /-----END /g;
   return { "{": /\n\}/g, "[": /\n\]/g, "(": /\n\)/g }[open.at(-1)];
 }
 
-/** Whether a line that looks like an assignment rather goes on from the unquoted value `above`: after a backslash, or as the end of Base64. */
+/**
+ * Whether a line that looks like an assignment really continues the unquoted value `above`, either after a backslash or
+ * as the last line of Base64.
+ */
 function continues(line, above = "") {
   if (above.match(/(?<!\\)\\*$/)[0].length % 2) return true;
   const [, digits, padding] = line.match(/^([\w+/-]+)(=+)$/) ?? [];
@@ -143,7 +156,7 @@ function continues(line, above = "") {
   const [tail] = above.match(/(?<![\w+/-])[\w+/-]*$/);
   const before = /^[\da-f]*$/i.test(tail) ? 0 : tail.length;
   const isMixedCase = /[A-Z]/.test(digits) && /[a-z]/.test(digits);
-  // Tools wrap at a multiple of four, and editors at any column. The bits that the last digit has to spare are zero.
+  // Tools wrap Base64 at a multiple of four, and editors at any column. The unused bits of the last digit are zero.
   const isComplete = line.length % 4 === 0 || (before >= 40 && (before + line.length) % 4 === 0);
   const isWellFormed = isComplete && (padding === "=" ? "AEIMQUYcgkosw048" : "AQgw").includes(digits.at(-1));
   if (!isMixedCase && digits.includes("_")) return before >= 12 && isWellFormed && (padding !== "=" || line.length === 4);

@@ -1,4 +1,4 @@
-// Random passwords. The browser makes them, so they need no right and are sent nowhere until they are saved.
+// Generates random passwords in the browser, so no permission is needed and nothing is sent until the user saves.
 
 import { button } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
@@ -6,7 +6,10 @@ import { field, select } from "../ui/forms.js";
 
 const LETTERS = "abcdefghijklmnopqrstuvwxyz";
 const ALPHANUMERIC = [LETTERS, LETTERS.toUpperCase(), "0123456789"];
-/** By label, the classes of characters. The symbols leave out what breaks a quoted string: quotes, $, \ and the space. */
+/**
+ * Maps each label to its character classes. The symbols exclude characters that break quoted strings: quotes, $, \ and
+ * space.
+ */
 const ALPHABETS = {
   "Letters and digits": ALPHANUMERIC,
   "Letters, digits and symbols": [...ALPHANUMERIC, "!#%*+,-.:=?@^_~"],
@@ -16,7 +19,7 @@ const LENGTHS = [16, 20, 24, 32, 48, 64, 128];
 const USUAL_LENGTH = "32";
 
 function randomCharacter(alphabet) {
-  // The bytes beyond the last whole multiple of the alphabet would favor its first characters.
+  // Reject bytes above the largest multiple of the alphabet's size, which would cause modulo bias.
   const limit = 256 - (256 % alphabet.length);
   for (;;) {
     const [byte] = crypto.getRandomValues(new Uint8Array(1));
@@ -24,7 +27,10 @@ function randomCharacter(alphabet) {
   }
 }
 
-/** It has a character of each class. A draw that lacks one is repeated as a whole, so all such passwords are equally likely. */
+/**
+ * Returns a password with at least one character from each class. A candidate that misses a class is redrawn entirely,
+ * so all valid passwords are equally likely.
+ */
 export function password(length, classes) {
   for (const alphabet = classes.join(""); ; ) {
     const characters = Array.from({ length }, () => randomCharacter(alphabet));
@@ -32,7 +38,7 @@ export function password(length, classes) {
   }
 }
 
-/** The folded settings as `element`, and `button`, which makes a button that hands a new password to `put`. */
+/** Returns the collapsed settings as `element`, and a `button` factory whose buttons pass a new password to `put`. */
 export function generator() {
   const choice = (labels, attributes) => select(Object.fromEntries(labels.map((label) => [label, label])), attributes);
   const [length, alphabet] = [choice(LENGTHS, { value: USUAL_LENGTH }), choice(Object.keys(ALPHABETS))];

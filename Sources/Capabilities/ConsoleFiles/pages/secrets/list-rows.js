@@ -1,4 +1,4 @@
-// The table of one page of the list.
+// Renders one page of the secret list as a table.
 
 import { fill, h } from "../ui/dom.js";
 import { folderIcon } from "../ui/folders.js";
@@ -7,7 +7,7 @@ import { badges } from "./badges.js";
 
 const TAGS_SHOWN = 3;
 
-/** `name` with the first occurrence of `text` marked, in any case. */
+/** Highlights the first occurrence of `text` in `name`, ignoring case. */
 export function marked(name, text) {
   const start = text ? name.toLowerCase().indexOf(text.toLowerCase()) : -1;
   return start < 0 ? name : [name.slice(0, start), h("mark", name.slice(start, start + text.length)), name.slice(start + text.length)];
@@ -16,16 +16,16 @@ export function marked(name, text) {
 export const secretCount = ({ SecretCount: number, HasMoreSecrets }) => `${HasMoreSecrets ? "over " : ""}${count(number, "secret")}`;
 
 export function tagChips({ Tags = [], ConclaveExpiryDate }) {
-  // The state has the date already.
+  // Hide the expiry tag, since the expiry badge already shows the date.
   const shown = Tags.filter(({ Key }) => Key !== "conclave:expires" || !ConclaveExpiryDate);
   const texts = shown.map(({ Key, Value }) => (Value ? `${Key}=${Value}` : Key));
   const more = texts.length > TAGS_SHOWN && h("small", { title: texts.slice(TAGS_SHOWN).join("\n") }, `+${texts.length - TAGS_SHOWN} more`);
   return texts.length > 0 && h(".row", texts.slice(0, TAGS_SHOWN).map((text) => h("span.tag-chip", { title: text }, text)), more);
 }
 
-/** Gives the `element`, and `showCounts`, which takes the folders with their counts. */
+/** Returns the table as `element`, and `showCounts`, which fills in the folders' secret counts once they are loaded. */
 export function rowsOf({ secrets, folders }, search, selection) {
-  // Where folders are shown, the names of this folder stand alone.
+  // In folder view, names are shown relative to the current folder.
   const short = (name) => (folders && name.slice(search.folder.length)) || name;
   const counts = new Map(folders?.map((folder) => [folder.Name, h("small")]));
   const folderCell = ({ Name }) =>

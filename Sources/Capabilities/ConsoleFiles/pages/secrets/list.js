@@ -1,4 +1,4 @@
-// The list of secrets. The node searches; the browser holds one page, and the address holds the search.
+// The secret list. The node runs the search, the browser holds one page of results, and the URL holds the query.
 
 import { missingRight } from "../api/rights.js";
 import { button } from "../ui/actions.js";
@@ -23,7 +23,10 @@ function askedSearch() {
 
 export async function listPage() {
   let search = askedSearch();
-  /** What loads each page up to the one that is shown, and the latest request, whose answer alone is shown. */
+  /**
+   * `pages` holds a loader for each page up to the current one. `latest` identifies the newest request; responses to
+   * older ones are ignored.
+   */
   let pages, latest;
   const [crumbs, status, results] = [h("div"), h("small", { role: "status" }), h(".results.secret-list.stack")];
   const selection = newSelection(() => show(pages), () => address("secrets", search));
@@ -63,7 +66,7 @@ export async function listPage() {
     if (page?.folders?.length) showCounts(page, rows, isWhole, request);
   }
 
-  /** Counting opens records, so the list does not wait for it. */
+  /** Loads folder counts after the list is shown, since the node has to read each record to count it. */
   async function showCounts(page, rows, isWhole, request) {
     const counted = await page.counted().catch(() => undefined);
     if (request !== latest) return;
@@ -97,7 +100,7 @@ function controls(search, change) {
   const filter = select(FILTERS, { value: search.in, onchange: () => change({ in: filter.value }) });
   const order = select(ORDERS, { value: search.sort, onchange: () => change({ sort: order.value }) });
   const deleted = checkbox({ checked: Boolean(search.deleted), onchange: () => change({ deleted: deleted.checked ? "yes" : "" }) });
-  // Only a narrow window has this button, and hides the options behind it.
+  // This button appears only in narrow windows, where it shows and hides the options.
   const toggle = () => (options.ariaExpanded = String(options.ariaExpanded !== "true"));
   const options = button("Options", toggle, { tone: "options", "aria-expanded": String(Boolean(search.in || search.sort || search.deleted)) });
   const fields = [field("Search", text), options, field("Search in", filter), field("Sort by", order), checkField("Show deleted", deleted)];
@@ -109,7 +112,7 @@ function summary({ secrets, folders = [] }) {
   return parts.filter(Boolean).join(", ");
 }
 
-/** Why the list is empty, and what to try. */
+/** Renders the empty state: why the list is empty, and what to try. */
 async function nothing(search) {
   const { q, folder, in: place } = search;
   const isLimited = !(await mayList());

@@ -1,4 +1,5 @@
-// A database login, with the members that the ready-made rotation functions read (docs/use/databases.md).
+// An editor for a database login, with the JSON members that the built-in rotation functions read
+// (docs/use/databases.md).
 
 import { h } from "../ui/dom.js";
 import { field, input, select, typeInto } from "../ui/forms.js";
@@ -6,7 +7,7 @@ import { toPairs, withPairs } from "./members.js";
 
 const ENGINES = { postgres: "PostgreSQL", mysql: "MySQL", mariadb: "MariaDB" };
 
-/** Other members of `text` stay. */
+/** Creates the editor. Other members of `text` are preserved. */
 export function loginEditor(text, passwords) {
   const pairs = text ? toPairs(text) : [];
   if (!pairs) throw new Error("A login would replace the value that you have entered. Give that value a key, or delete it first.");
@@ -18,7 +19,7 @@ export function loginEditor(text, passwords) {
     port: input({ type: "number", min: 1, max: 65535, value: old.get("port") }),
     dbname: input({ value: old.get("dbname") }),
     username: input({ required: true, value: old.get("username") }),
-    // Browsers pass over "off" on a password, and would fill in the access key that they have saved for signing in.
+    // Browsers ignore autocomplete="off" on password fields, and would fill in the access key saved for sign-in.
     password: input({ required: true, type: "password", autocomplete: "new-password", value: old.get("password") }),
   };
   const untouched = new Map(Object.values(controls).map((control) => [control, control.value]));

@@ -1,4 +1,5 @@
-// The members of a JSON object, cut from its text: JSON.parse would round long numbers and reorder keys that are digits.
+// Reads and edits a JSON object's members in its source text, since JSON.parse would round long numbers and reorder
+// numeric keys.
 
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]/g;
 
@@ -10,7 +11,7 @@ export function parsed(text) {
   }
 }
 
-/** The white space before a text, the text, and the white space after it. */
+/** Splits a text into leading white space, content, and trailing white space. */
 const padded = (text) => [text.slice(0, text.length - text.trimStart().length), text.trim(), text.slice(text.trimEnd().length)];
 
 function member(keyText, valueText) {
@@ -19,7 +20,10 @@ function member(keyText, valueText) {
   return { Key: JSON.parse(key), ...content, written: { lead, key, colon: `${beforeColon}:${afterColon}`, value, trail } };
 }
 
-/** Each has `Key` and `Value`, and `isJSON` if the value is no string. Undefined for other text, and for an object with an empty or repeated key. */
+/**
+ * Returns a JSON object's members, each with `Key`, `Value`, and `isJSON` if the value is not a string. Returns
+ * undefined if the text is not an object, or has an empty or duplicate key.
+ */
 export function toPairs(text) {
   if (!text.trimStart().startsWith("{") || parsed(text) === undefined) return undefined;
   const pairs = [];
@@ -37,7 +41,10 @@ export function toPairs(text) {
 
 export const isSameValue = (one, other) => one?.Value === other?.Value && Boolean(one?.isJSON) === Boolean(other?.isJSON);
 
-/** The object that has `pairs`. What they share with the text `old` stays byte for byte, and new members take on its layout. */
+/**
+ * Serializes `pairs` as a JSON object. Parts that are unchanged from the text `old` are preserved byte for byte, and
+ * new members follow its layout.
+ */
 export function withPairs(old, pairs) {
   const broken = pairs.find(({ Value, isJSON }) => isJSON && parsed(Value) === undefined);
   if (broken) {

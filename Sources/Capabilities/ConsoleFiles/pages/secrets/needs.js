@@ -1,4 +1,4 @@
-// The rights that a button on a secret's page needs.
+// Builds the list of permissions that a button on a secret's page needs.
 
-/** Somebody who may not describe a secret has only its name in the place of the ARN. The node takes either. */
+/** If the caller may not describe the secret, `ARN` holds its name instead. The node accepts either. */
 export const needs = ({ ARN }, ...actions) => actions.map((action) => [`secretsmanager:${action}`, ARN]);

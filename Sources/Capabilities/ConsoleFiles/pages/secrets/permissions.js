@@ -1,4 +1,4 @@
-// Who has access to a secret, and the policy that hangs on it.
+// The permissions tab: who has access to a secret, and its resource policy.
 
 import { grantSecretButton } from "../access/grant.js";
 import { requireSame } from "../access/policy-card.js";
@@ -14,7 +14,7 @@ import { form, submitButton } from "../ui/forms.js";
 import { card } from "../ui/layout.js";
 import { attempt, problem } from "../ui/problem.js";
 
-/** Throws what the cluster finds wrong with a policy. */
+/** Validates a policy on the cluster, and throws any validation errors. */
 export async function validate(ResourcePolicy, SecretId) {
   const answer = await secrets("ValidateResourcePolicy", { ResourcePolicy, SecretId });
   if (!answer.PolicyValidationPassed) throw new Error(answer.ValidationErrors.map((error) => error.ErrorMessage).join(" "));
@@ -22,11 +22,13 @@ export async function validate(ResourcePolicy, SecretId) {
 
 export const putPolicy = (SecretId, ResourcePolicy) => secrets("PutResourcePolicy", { SecretId, ResourcePolicy, BlockPublicPolicy: true });
 
-/** Of a secret that the caller may not describe, only the name is known, and only the resource policy is shown. */
+/**
+ * If the caller may not describe the secret, only its ID from the URL is known, and only the resource policy is shown.
+ */
 export async function permissionsTab(secret) {
   if (!secret.Name) return policyCards(secret);
   const [grant, principals, policy] = await Promise.all([
-    // A grant covers the secrets of the caller's account.
+    // Grants can cover only secrets in the caller's account.
     accountOf(secret.ARN) === ownAccount() && grantSecretButton(secret.Name),
     attempt(() => whoCan(secret.ARN)),
     policyCards(secret).catch((error) => card("Resource policy", [], problem(error))),
@@ -49,7 +51,10 @@ async function policyCards(secret) {
     return notice("good", "The policy is valid, and does not open the secret to everybody.");
   }
 
-  /** New input removes the place, so a late answer does not call another text valid. */
+  /**
+   * Validates the policy and shows the result. New input detaches the result element, so a late response cannot mark
+   * different text as valid.
+   */
   async function showVerdict() {
     const place = h(".stack");
     fill(verdict, place);

@@ -1,4 +1,5 @@
-// The search that opens on every page: secrets and parameters by any part of their names, and pages.
+// The quick search, available on every page. It finds console pages, and secrets and parameters by any part of their
+// names.
 
 import { conclave } from "../api/services.js";
 import { fill, h, newID } from "../ui/dom.js";
@@ -11,7 +12,7 @@ import { marked } from "./list-rows.js";
 const SECRETS_SHOWN = 8;
 const PARAMETERS_SHOWN = 4;
 const TYPING_MILLISECONDS = 100;
-/** The title, the parts of the address, and other words that find the page. */
+/** Each entry has a page's title, its URL segments, and optional extra keywords. */
 const PAGES = [
   ["Overview", [], "home status findings"],
   ["Secrets", ["secrets"]],
@@ -66,7 +67,7 @@ export function openSearch() {
   });
   const content = h(".stack", { role: "search" }, box, list, note, h("small.key-hints", "↑ ↓ to choose · Enter to open · Esc to close"));
   const dialog = h("dialog.quick-search", { "aria-label": "Quick search", onclose: () => dialog.remove() }, content);
-  // Only the backdrop belongs to the dialog itself.
+  // Close on a backdrop click, the only kind of click whose target is the dialog itself.
   dialog.onclick = ({ target }) => target === dialog && dialog.close();
 
   async function search(text) {
@@ -101,7 +102,7 @@ export function openSearch() {
     if (event.isComposing || (!step && event.key !== "Enter")) return;
     event.preventDefault();
     if (step) return activate(active + step);
-    // Who types fast means the results of the whole text.
+    // Wait for the pending search, so that Enter after fast typing opens a result for the complete text.
     await searched;
     if (dialog.open && !list.ariaBusy && entries[active]) open(entries[active]);
   }

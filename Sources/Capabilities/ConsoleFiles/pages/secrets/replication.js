@@ -12,7 +12,7 @@ import { needs } from "./needs.js";
 
 const STATES = { InSync: ["In sync", "good"], InProgress: ["In progress"], Failed: ["Failed", "bad"] };
 
-/** `read` gives an entry of AddReplicaRegions. */
+/** Creates the fields for one replica. `read` returns an entry for AddReplicaRegions. */
 export function replicaEditor({ Region, KmsKeyId } = {}, required = false) {
   const region = input({ value: Region, required });
   const key = input({ value: KmsKeyId !== DEFAULT_KEY && KmsKeyId, placeholder: DEFAULT_KEY });

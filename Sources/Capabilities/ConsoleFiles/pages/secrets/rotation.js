@@ -1,4 +1,4 @@
-// The rotation of a secret: its schedule, how it stands, and the log of its steps.
+// A secret's rotation tab: schedule, status, and step log.
 
 import { conclave, secrets } from "../api/services.js";
 import { session } from "../api/session.js";
@@ -36,7 +36,7 @@ export async function rotationTab(secret) {
 
 async function load(secret) {
   const rotation = await conclave("DescribeRotation", { SecretId: secret.ARN });
-  // The API gives a check the states of a rotation, unless it runs beside one.
+  // The API reports a check with the same states as a rotation, unless the check runs alongside a rotation.
   const isOnlyCheck = !rotation.Checking && rotation.Events.at(-1)?.Kind === "testStarted";
   const isOn = Boolean(rotation.RotationEnabled && rotation.RotationLambdaARN);
   const needsRunner = rotation.State !== "replica" && !rotation.ClusterPaused && (isOn || rotation.VersionId);
@@ -62,13 +62,13 @@ function settingsCard(secret, rotation) {
   const needs = rotateNeeds(secret, rotation);
   const toSetup = (label, query, tone) => button(label, () => void (location.hash = setupAddress(secret, query)), { tone, needs: needs[0] });
   if (!rotation.RotationEnabled || !functionARN) {
-    // The function of a promoted replica is in another region.
+    // A promoted replica still refers to a function in another region, which cannot be reused here.
     const mayReuse = functionARN?.split(":")[3] === session.region && rotation.State !== "paused";
     const again = mayReuse && toSetup("Turn on again", { function: functionName(functionARN), step: "schedule" });
     const about = quiet("Rotation is off. With it, a function gives the secret a new value on a schedule.");
     return card("Rotation", secret.isEditable && [toSetup("Set up rotation", {}, rotation.State === "paused" ? "" : "primary"), again], about);
   }
-  // The API refuses these until the present rotation has ended.
+  // The API rejects these actions while a rotation is in progress.
   const actions = !rotation.VersionId && [
     button("Rotate now", () => rotateNow(secret), { tone: "primary", needs }),
     checkButton(secret, rotation),

@@ -1,4 +1,4 @@
-// What the form for a new secret is about to do, as code. The value is never part of it.
+// Generates code samples equivalent to the new-secret form. They never contain the value.
 
 import { session } from "../api/session.js";
 import { copyable, switcher } from "../ui/actions.js";
@@ -15,7 +15,10 @@ const LANGUAGES = {
   Terraform: terraform,
 };
 
-/** `read` gives the members of CreateSecret and the resource policy, or throws what the form lacks. `update` reads them again. */
+/**
+ * Creates the sample viewer. `read` returns the CreateSecret members and the resource policy, or throws if the form is
+ * incomplete. The returned `update` regenerates the sample.
+ */
 export function samples(read) {
   const place = h("div");
   let language;
@@ -42,7 +45,8 @@ function calls(secret, policy) {
 
 function command([operation, members]) {
   const options = Object.entries(members).map(([name, value]) => {
-    // The CLI would take the content of such an address for the text: https://docs.aws.amazon.com/cli/v1/userguide/cli-usage-parameters-file.html
+    // The AWS CLI would replace a URL argument with the content that it points to:
+    // https://docs.aws.amazon.com/cli/v1/userguide/cli-usage-parameters-file.html
     if (name === "Description" && /^\w+:\/\//.test(value)) return `--cli-input-json=${shellWord(JSON.stringify({ [name]: value }))}`;
     if (typeof value === "boolean") return `--${value ? "" : "no-"}${words(name, "-")}`;
     return `--${words(name, "-")}=${shellWord(typeof value === "string" ? value : JSON.stringify(value))}`;

@@ -1,4 +1,4 @@
-// Where the list gets a page from. Names are found by SearchSecrets; other filters and orders are those of ListSecrets.
+// Loads pages of the secret list. Name searches use SearchSecrets; other filters and sort orders use ListSecrets.
 
 import { missingRight } from "../api/rights.js";
 import { conclave, ifAllowed, secrets, unless } from "../api/services.js";
@@ -8,7 +8,7 @@ const PAGE_SIZE = 50;
 const SORTED_MAX = 500;
 const DATES = { "created-date": "CreatedDate", "last-changed-date": "LastChangedDate", "last-accessed-date": "LastAccessedDate" };
 
-/** The first of each is the default. The other keys are those of ListSecrets. */
+/** In `FILTERS` and `ORDERS`, the first entry is the default. The other keys are values that ListSecrets accepts. */
 export const FILTERS = {
   "": "Any part of the name",
   name: "Start of the name",
@@ -30,7 +30,7 @@ export const ORDERS = {
 
 export const mayList = async () => !(await missingRight(["secretsmanager:ListSecrets", "*"]));
 
-/** Up to `most` matches of SearchSecrets, and whether there are no more. */
+/** Fetches SearchSecrets pages until it has `most` matches. `isWhole` is true if no pages remain. */
 export async function searchUpTo(most, members) {
   const found = [];
   let NextToken;
@@ -43,16 +43,17 @@ export async function searchUpTo(most, members) {
 }
 
 /**
- * `search` is the query of the address. Gives `secrets`, and `next`, which loads the page after. A page of one folder also has its `folders`, and
- * `counted`, which loads them with their counts. `isWanted` ends a long scan.
+ * Loads the first page for `search`, the URL's query. Returns `secrets`, and `next`, which loads the following page. A
+ * folder page also has `folders`, and `counted`, which loads them with their counts. A long scan stops when `isWanted`
+ * returns false.
  */
 export async function firstPage(search, isWanted) {
   if (search.in && search.q) return listed(search, isWanted);
   if (search.sort) return !search.q && (await mayList()) ? listed(search, isWanted) : sortedHere(search);
-  // A node of release 0.8.0 behind the same address has no search.
+  // A node of release 0.8.0 behind the same address does not support SearchSecrets.
   const page = await unless("UnknownOperation", searched(search));
   if (page?.secrets.length || page?.folders?.length) return page;
-  // A policy may allow ListSecrets without DescribeSecret, which the search goes by.
+  // Fall back to ListSecrets, since a policy may allow it but not DescribeSecret, which SearchSecrets filters by.
   const fallback = { ...search, in: "name" };
   if (!page) return listed(fallback, isWanted);
   return (isPrefix(search.folder) && isPrefix(search.q) && (await mayList()) && (await ifAllowed(listed(fallback, isWanted)))) || page;
@@ -71,7 +72,7 @@ async function searched(search, NextToken) {
   };
 }
 
-/** The search sorts only by name, from A to Z. */
+/** Sorts in the browser, since SearchSecrets returns results only in ascending name order. */
 async function sortedHere(search) {
   const [by, direction] = search.sort.split(".");
   const load = async (start) => {
@@ -89,7 +90,10 @@ const isFilter = (text) => !/[^\w :@/+=.!-]/.test(text);
 /** ListSecrets reads a leading "!" as "not". */
 const isPrefix = (text) => isFilter(text) && !text.startsWith("!");
 
-/** A node looks at a few thousand secrets for each call, so a rare match takes several. */
+/**
+ * Loads a page with ListSecrets. A node scans only a few thousand secrets per call, so finding rare matches takes
+ * several calls.
+ */
 async function listed(search, isWanted, NextToken) {
   if (!isFilter(search.q)) throw new Error("Search with letters from A to Z, digits, spaces and : _ @ / + = . - !");
   const [SortBy, SortOrder] = (search.sort || "name.asc").split(".");

@@ -17,7 +17,7 @@ import { tagsTab } from "./tags.js";
 import { usageCard } from "./usage.js";
 import { valueCard } from "./value.js";
 
-/** The larger ones are loaded when somebody opens them. */
+/** The page's tabs. The modules of the larger tabs are loaded on demand. */
 const TABS = {
   overview: ["Overview", async (secret) => overview(secret, await detailsCard(secret), secret.isEditable && deletionCard(secret))],
   versions: ["Versions", async (secret) => (await load("secrets/versions.js")).versionsTab(secret)],
@@ -28,7 +28,10 @@ const TABS = {
   activity: ["Activity", async (secret) => (await load("secrets/activity.js")).activityTab(secret)],
 };
 
-/** `parts`: a name and perhaps a tab. In an address that somebody has typed, the slashes of the name make several parts of it. */
+/**
+ * `parts` is a name, optionally followed by a tab. In a hand-typed URL, unescaped slashes split the name into several
+ * parts.
+ */
 export async function secretPage(parts) {
   const current = parts.length > 1 && Object.hasOwn(TABS, parts.at(-1)) ? parts.pop() : "overview";
   const id = parts.join("/");
@@ -37,7 +40,8 @@ export async function secretPage(parts) {
     secret = await secrets("DescribeSecret", { SecretId: id });
   } catch (error) {
     if (error.code !== "AccessDenied") throw error;
-    // Many policies allow the value and nothing else. And the root can always fix a policy that locks everybody out.
+    // Show the page anyway: many policies allow only reading the value, and the account root can always fix a policy
+    // that locks everybody out.
     const unseen = { ARN: id, isEditable: true };
     const permissions = await attempt(() => ifAllowed(TABS.permissions[1](unseen)));
     return [heading(id, { above: folders("") }), overview(unseen, card("Details", [], problem(error))), permissions];

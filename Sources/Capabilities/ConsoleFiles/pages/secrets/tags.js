@@ -16,7 +16,10 @@ export function tagsTab(secret) {
   return tagsCard(secret.Tags ?? [], secret.isEditable && changes);
 }
 
-/** `changes`, unless the tags are only shown: `add` and `remove`, each with its `call` and what that `needs`. */
+/**
+ * Returns the tags card; it is read-only without `changes`. `changes` has `add` and `remove`, each with its `call` and
+ * the permissions that it `needs`.
+ */
 export function tagsCard(tags, changes) {
   const remover = ({ Key }) => rowActions(button("Remove", () => askToRemove(Key, changes), { of: Key, needs: changes.remove.needs }));
   const columns = { Key: (tag) => tag.Key, Value: (tag) => tag.Value, ...(changes && { Actions: remover }) };
@@ -32,7 +35,7 @@ function edit(old, { add, remove }) {
     const removed = old.map((tag) => tag.Key).filter((key) => !tags.some((tag) => tag.Key === key));
     const missing = removed.length && (await missingRight(remove.needs));
     if (missing) throw new Error(`Removing or renaming a tag needs ${missing}. Keep the old tags, or ask an administrator for that right.`);
-    // First what may be refused for its form, so that a mistake loses no tag.
+    // Add before removing, so that no tag is lost if a new tag is rejected as invalid.
     if (added.length) await add.call(added);
     if (removed.length) await remove.call(removed);
   }

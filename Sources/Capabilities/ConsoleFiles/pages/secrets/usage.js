@@ -1,4 +1,4 @@
-// How a program gets this secret. The snippets follow docs/use/run.md, clients.md and pods.md, and never hold a value.
+// Code snippets that read this secret. They follow docs/use/run.md, clients.md and pods.md, and never contain a value.
 
 import { accountOf, ownAccount, session } from "../api/session.js";
 import { copyable, switcher } from "../ui/actions.js";
@@ -7,24 +7,30 @@ import { field, select } from "../ui/forms.js";
 import { asked, card } from "../ui/layout.js";
 
 const PARTS = { whole: "The whole value", all: "All keys of its JSON" };
-/** A terminal or an editor may act on these even inside quotes. */
+/** Characters that a terminal or editor may interpret even inside quotes. */
 const UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}]/u;
 
 export const shellWord = (text) => (/^[\w/+.@:-][\w/+=.@:-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
-/** Of printable text, this is also a string of Python and of YAML. */
+/** For printable text, a JSON string is also a valid Python and YAML string. */
 const literal = JSON.stringify;
 
-/** A variable of the words of `text`. `padding` makes them two at least, so that prod/path sets no PATH. */
+/**
+ * Builds an environment variable name from the words of `text`. `padding` is appended to a single word, so that
+ * prod/path does not set PATH.
+ */
 export function variableOf(text, padding) {
   const words = text.toUpperCase().match(/[A-Z\d]+/g) ?? ["MY"];
   return [...words, ...(words.length > 1 ? [] : [padding])].join("_").replace(/^\d/, "_$&");
 }
 
 const isVariable = (key) => /^[A-Z_][A-Z\d_]*$/.test(key);
-/** A program expects the keys of a .env file as variables of their own. */
+/** Whether all keys look like environment variables, as in a .env file. A program then expects one variable per key. */
 export const areVariables = (keys = []) => keys.length > 0 && keys.every(isVariable);
 
-/** Like DB_PASSWORD for the key `password` of prod/db, unless the key is a variable already. */
+/**
+ * Derives a variable name, such as DB_PASSWORD for the key `password` of prod/db. A key that is already a variable name
+ * is used as is.
+ */
 const variable = ({ name, key = "" }) => (isVariable(key) ? key : variableOf(`${name.split("/").at(-1)} ${key}`, "SECRET"));
 
 function run(use) {
@@ -62,9 +68,10 @@ function javaScript({ id, key, isAll, isBinary }) {
 
 function externalSecret(use) {
   const { id, name, key, isAll } = use;
-  // Of a name of Kubernetes, 63 characters are allowed everywhere.
+  // Limit the name to 63 characters, which Kubernetes accepts everywhere.
   const target = (name.toLowerCase().slice(-63).match(/[a-z\d]+/g) ?? ["secret"]).join("-");
-  // ESO reads a property as a path of GJSON, and itself escapes only the dots.
+  // External Secrets Operator reads `property` as a GJSON path and escapes only dots itself, so escape the other
+  // special characters.
   const property = key && `        property: ${literal(key.replace(/[!-,/;-@[-^`{-~]/g, "\\$&"))}`;
   const source = isAll
     ? ["  dataFrom:", "    - extract:", `        key: ${literal(id)}`]
@@ -80,10 +87,13 @@ function externalSecret(use) {
 
 const WAYS = { "conclave run": run, Python: python, JavaScript: javaScript, "Kubernetes (ESO)": externalSecret };
 
-/** The card as `element`. The page knows no keys until somebody retrieves the value; `onShape` then offers them. */
+/**
+ * Returns the card as `element`. The value's JSON keys are unknown until the user retrieves it; `onShape` then offers
+ * them as choices.
+ */
 export function usageCard(secret) {
   const name = secret.Name ?? secret.ARN.split(":").at(-1);
-  // A name finds only the secrets of the caller's own account.
+  // A name resolves only in the caller's own account, so other secrets need the ARN.
   const id = secret.Name && accountOf(secret.ARN) === ownAccount() ? secret.Name : secret.ARN;
   if (secret.DeletedDate || !/^[\w/+=.@:-]+$/.test(id)) return {};
   const [part, place] = [select(PARTS, { onchange: choose }), h(".stack")];

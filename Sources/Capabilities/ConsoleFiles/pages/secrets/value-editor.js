@@ -1,5 +1,6 @@
-// A secret's text as rows of keys and values, as it is, or from a .env file.
-// Each editor has an `element` and `read`, which gives the text. `read(true)` is for the change to another editor.
+// Editors for a secret's value: key/value rows, plain text, or a .env file.
+// Each editor has an `element` and `read`, which returns the text. `read(true)` is called when switching to another
+// editor.
 
 import { switcher } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
@@ -11,7 +12,10 @@ import { isSameValue, toPairs, withPairs } from "./members.js";
 
 const [ROWS, PLAIN, DOTENV] = ["Key/value", "Plain text", ".env file"];
 
-/** `masked`: members that show their value only while its field has the focus. One row without a key stands for a plain value. */
+/**
+ * Creates the key/value editor. Members in `masked` show their value only while the field has the focus. A single row
+ * without a key represents a plain value.
+ */
 function rowsEditor(text, passwords, masked) {
   const pairs = toPairs(text) ?? [{ Key: "", Value: text }];
   if (!toPairs(text) && text.trimStart().startsWith("{")) {
@@ -40,7 +44,10 @@ export function plainEditor(text, label = "Value") {
   return { element: field(label, area), area, read: () => withLineEnds(area.value, text) };
 }
 
-/** A new password replaces a text of one word. In a longer text it goes where the cursor is. */
+/**
+ * Creates a text editor with a password generator. A generated password replaces a single-word text; in longer text it
+ * is inserted at the cursor.
+ */
 function generatingEditor(text, passwords) {
   const { element, area, read } = plainEditor(text);
   const generate = passwords.button((password) => {
@@ -57,7 +64,10 @@ export function textEditor(text) {
   return { element: h(".stack", element, passwords.element), read };
 }
 
-/** `more`: by label, further editors, each made from the text and the generator. */
+/**
+ * Creates an editor that switches between the views. `more` maps labels to additional editor factories, which receive
+ * the text and the password generator.
+ */
 export function valueEditor(text, { isMasked = false, more = {} } = {}) {
   const passwords = generator();
   const masked = (isMasked && toPairs(text)) || [];

@@ -1,5 +1,6 @@
-// Shows a value, and how two values differ. Each click fetches the value anew, so the audit trail has it and the page keeps nothing hidden.
-// A `load` gives a promise of { text, version, isBinary }.
+// Displays and compares values. Every click fetches the value again, so each view is audited and the page holds no
+// hidden values.
+// A `load` function returns a promise of { text, version, isBinary }.
 
 import { button, copy, tell } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
@@ -16,7 +17,10 @@ const shown = (pair) => (pair.Value ? [h("code", pair.Value), pair.isBinary && h
 const isSame = (one, other) => isSameValue(one, other) && one.isBinary === other.isBinary;
 const memberRevealer = (key, build, needs) => revealer("Reveal", hiddenValue(MEMBER_MASK_LENGTH), build, { of: key, needs, tone: "" });
 
-/** A `place`, and the `toggle` that fills it. `onShape` learns the value's `keys` and `isBinary` while they are shown, and nothing afterwards. */
+/**
+ * Returns the value's container, `place`, and the `toggle` button that reveals it. `onShape` receives `{ keys, isBinary
+ * }` when the value is retrieved, and undefined when it is hidden.
+ */
 export function valueView(load, { needs, onShape = () => {} } = {}) {
   let hasKeys;
 
@@ -28,7 +32,10 @@ export function valueView(load, { needs, onShape = () => {} } = {}) {
     return membersTable(keys, () => sameVersion(version), needs);
   }
 
-  /** So that nobody pairs the user name of one version with the password of the next. */
+  /**
+   * Reloads the value and throws if its version has changed, so that users never combine one version's user name with
+   * another's password.
+   */
   async function sameVersion(version) {
     const value = await load();
     if (value.version === version) return value;
@@ -50,7 +57,7 @@ function membersTable(keys, load, needs) {
   return h(".stack.members", table(rows, columns), foot, whole.place);
 }
 
-/** By key if both values have keys, and else as a whole. */
+/** Pairs up two values by key if both are JSON objects; otherwise compares them as a whole. */
 async function differences(loads) {
   const values = await Promise.all(loads.map((load) => load()));
   const pairs = values.every(pairsOf) ? values.map(pairsOf) : values.map(({ text, isBinary }) => [{ Key: WHOLE, Value: text, isBinary }]);
@@ -64,7 +71,9 @@ function verdict({ before, after }) {
   return isSame(before, after) ? badge("Same") : badge("Changed", "warn");
 }
 
-/** Both loads must name a version. */
+/**
+ * Opens a dialog that compares two values. Both loaders must fetch a fixed version, since they are called repeatedly.
+ */
 export async function compareValues(loadOld, loadNew, about, needs) {
   async function both(key) {
     const { before, after } = (await differences([loadOld, loadNew])).find((row) => row.key === key);

@@ -10,7 +10,7 @@ import { valueView } from "./value-view.js";
 
 export const currentVersion = (secret) => Object.entries(secret.VersionIdsToStages ?? {}).find(([, labels]) => labels.includes("AWSCURRENT"))?.[0];
 
-/** The `text` of a binary value is its Base64. */
+/** Fetches a version's value. For a binary value, `text` is Base64. */
 export async function fetchValue(secret, VersionId) {
   const value = await secrets("GetSecretValue", { SecretId: secret.ARN, VersionId });
   return { text: value.SecretString ?? value.SecretBinary, version: value.VersionId, isBinary: value.SecretString === undefined };
@@ -27,7 +27,7 @@ export function valueCard(secret, onShape) {
   return card("Secret value", [toggle, copier, editor("Edit", { of: "value" })], place);
 }
 
-/** That of an unfinished rotation. */
+/** Returns the version ID of an unfinished rotation, if any. */
 export function pendingVersion(secret) {
   const isPending = (labels) => labels.includes("AWSPENDING") && !labels.includes("AWSCURRENT") && !labels.includes("AWSPREVIOUS");
   return Object.entries(secret?.VersionIdsToStages ?? {}).find(([, labels]) => isPending(labels))?.[0];
@@ -36,10 +36,11 @@ export function pendingVersion(secret) {
 const latestVersion = async (secret, described) => (described ? currentVersion(described) : (await fetchValue(secret)).version);
 
 async function edit(secret) {
-  // A secret may have no value yet, and somebody may be allowed to write it but not to read it.
+  // The secret may have no value yet, and the caller may be allowed to write it but not read it.
   const old = await unless("ResourceNotFound", ifAllowed(fetchValue(secret)));
   const editor = old?.isBinary ? plainEditor(old.text, "Value in Base64") : valueEditor(old?.text ?? "", { isMasked: true });
-  // A try that got no answer may have been stored, and its token serves only for the same text.
+  // Remember every request token: an attempt without a response may still have been stored, and its token can be reused
+  // only for the same text.
   const tokens = [];
   let sent, doubted, warnedOf;
 

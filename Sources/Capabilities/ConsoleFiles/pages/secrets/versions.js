@@ -1,4 +1,4 @@
-// The versions of a secret: who made them, how they differ, and the way back to one.
+// A secret's versions: authors, comparison and rollback.
 
 import { all, secrets } from "../api/services.js";
 import { button, changeButton } from "../ui/actions.js";
@@ -35,15 +35,16 @@ function versionsTable(secret, versions) {
 }
 
 /**
- * For versions that do not name their author, such as those from before release 0.9.0.
- * The list does not wait for the trail. One after the other, since a node takes only two searches of an account at once.
+ * Looks up authors in the audit trail for versions that do not record one, such as those from before release 0.9.0. The
+ * list does not wait for this. Lookups are sequential, since a node allows only two concurrent searches per account.
  */
 async function nameMakers(secret, cells) {
   const page = location.hash;
   let wasShown = false;
   for (const [version, cell] of cells) {
     fill(cell, (await makerOf(secret, version)) ?? "Not on record");
-    // The trail may answer before the frame shows the page.
+    // Stop once the user has left. A cell that is not attached yet does not count, since the lookup may finish before
+    // the page is shown.
     if (location.hash !== page || (wasShown && !cell.isConnected)) return;
     wasShown = cell.isConnected;
   }

@@ -1,4 +1,4 @@
-// Buttons, and the dialogs and messages that follow from them.
+// Buttons, and the dialogs and messages that they trigger.
 
 import { session } from "../api/session.js";
 import { h, newID } from "./dom.js";
@@ -10,8 +10,8 @@ import { say } from "./toast.js";
 export { say };
 
 /**
- * `of`: what it acts on, for those who hear several buttons of one label. `needs`: the rights without which it is disabled.
- * What `action` throws is shown in a dialog.
+ * Creates a button. `of` names its target, so that screen readers can distinguish buttons with the same label. `needs`
+ * lists the permissions without which it is disabled. Errors thrown by `action` are shown in a dialog.
  */
 export function button(label, action, { tone = "", of, needs, ...attributes } = {}) {
   const element = h(`button.${tone}`, { type: "button", "aria-label": of && `${label} ${of}`, ...attributes }, label);
@@ -19,7 +19,7 @@ export function button(label, action, { tone = "", of, needs, ...attributes } = 
   return guarded(element, needs);
 }
 
-/** Buttons of which one is pressed. `choose` may throw to refuse. */
+/** Creates a group of toggle buttons, of which exactly one is pressed. `choose` may throw to reject a switch. */
 export function switcher(label, names, chosen, choose) {
   const mark = (name) => buttons.forEach((each) => (each.ariaPressed = String(each.textContent === name)));
   const press = (name) => {
@@ -44,14 +44,17 @@ export function tell(title, ...content) {
   return openDialog(title, (close) => [content, h(".row.buttons", button("Close", close))]);
 }
 
-/** For a key or a token that nobody can see again. Only its button closes the dialog. */
+/** Shows a key or token that cannot be retrieved again. Only the Close button closes the dialog. */
 export function showOnce(title, ...content) {
   const dialog = tell(title, content);
   dialog.dataset.unsaved = "Nobody can see this again. Copy it, then choose Close.";
   return dialog;
 }
 
-/** Does `change`. If it fails when the `element` that would say so is gone, a dialog says it. */
+/**
+ * Runs `change`. If it fails after `element`, which would show the error, has left the page, shows the error in a new
+ * dialog.
+ */
 async function reported(change, element, title) {
   try {
     await change();
@@ -61,7 +64,7 @@ async function reported(change, element, title) {
   }
 }
 
-/** Asks before a change. When `change` has worked, the dialog closes, and the page says `done`. */
+/** Opens a confirmation dialog. When `change` succeeds, the dialog closes and the message `done` is shown. */
 export function ask({ title, content, label = "Save", tone, needs, change, done, next }) {
   const dialog = openDialog(title, (close) =>
     form(content, [submitButton(label, tone, needs), button("Cancel", close, { autofocus: tone === "bad" })], async () => {
@@ -73,13 +76,13 @@ export function ask({ title, content, label = "Save", tone, needs, change, done,
   return dialog;
 }
 
-/** A button for a change that needs no question. */
+/** Creates a button for a change that needs no confirmation. */
 export function changeButton(label, change, done, options) {
   const element = button(label, () => reported(change, element, element.ariaLabel ?? label).then(() => changed(done)), options);
   return element;
 }
 
-/** Says what was done, and shows the page anew, or the one at `address`. */
+/** Shows a success message, then refreshes the page or navigates to `address`. */
 export function changed(message, address) {
   for (const saved of document.querySelectorAll("[data-unsaved]:not(dialog):is([aria-busy], :has([aria-busy]))")) delete saved.dataset.unsaved;
   say(message);
@@ -87,7 +90,10 @@ export function changed(message, address) {
   else dispatchEvent(new Event("refresh"));
 }
 
-/** `text` may be a promise: Safari lets a page write to the clipboard only if it begins during the click. */
+/**
+ * Copies to the clipboard. `text` may be a promise, since Safari allows a clipboard write only if it starts during the
+ * click.
+ */
 export async function copy(text) {
   const blob = Promise.resolve(text).then((value) => new Blob([value], { type: "text/plain" }));
   const written = navigator.clipboard.write([new ClipboardItem({ "text/plain": blob })]).then(() => true, () => false);

@@ -1,4 +1,4 @@
-// Callers as people know them.
+// Formats caller ARNs for display.
 
-/** "root", "ann", or "ann@example.org as payments". */
+/** Returns a short name such as "root", "ann", or "ann@example.org as payments". */
 export const callerName = (arn) => arn.split(":").at(-1).replace(/^user.*\//, "").replace(/^assumed-role\/(.+)\/(.+)/, "$2 as $1");

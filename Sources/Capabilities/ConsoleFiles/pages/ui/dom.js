@@ -1,9 +1,9 @@
-// Elements are made here and nowhere else. A text always becomes a text node.
+// All DOM elements are created here. Strings always become text nodes, never markup.
 
 const isAbsent = (value) => value === undefined || value === null || value === false;
 const present = (children) => children.flat(Infinity).filter((child) => !isAbsent(child) && child !== "");
 
-/** `h("p.quiet", { id: "x", onclick }, "text", child)`. The attributes may be left out. */
+/** Creates an HTML element: `h("p.quiet", { id: "x", onclick }, "text", child)`. The attributes are optional. */
 export const h = (selector, ...rest) => make("http://www.w3.org/1999/xhtml", selector, rest);
 export const svg = (selector, ...rest) => make("http://www.w3.org/2000/svg", selector, rest);
 
@@ -23,7 +23,10 @@ function make(namespace, selector, rest) {
 
 const nameOf = (control) => control.getAttribute("aria-label") ?? control.textContent;
 
-/** Replaces the content. If the focus was in it, it goes to the new control of the same name, or else stays at this place. */
+/**
+ * Replaces an element's children. If one had the focus, the focus moves to the new control with the same label, or else
+ * to the element itself.
+ */
 export function fill(element, ...children) {
   const focused = element.contains(document.activeElement) && document.activeElement;
   element.replaceChildren(...present(children));

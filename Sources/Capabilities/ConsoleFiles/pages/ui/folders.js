@@ -1,4 +1,4 @@
-// Names with slashes, shown as folders.
+// Displays slash-separated names as folders.
 
 import { h, svg } from "./dom.js";
 import { field, form, input, submitButton } from "./forms.js";
@@ -7,7 +7,10 @@ import { address } from "./layout.js";
 export const folderIcon = () =>
   svg("svg.folder-icon", { viewBox: "0 0 18 18", "aria-hidden": "true" }, svg("path", { d: "M1.5 3.5h5l2 2h8v9h-15z" }));
 
-/** The way from the top to `folder`, which ends in a slash. `to` gives the address of a folder; the top is "". */
+/**
+ * Renders breadcrumbs from the root to `folder`, which ends in a slash. `to` returns a folder's URL; the root folder is
+ * "".
+ */
 export function folderCrumbs(folder, to, top) {
   const parts = folder.match(/[^/]*\/|[^/]+$/g) ?? [];
   const crumb = (text, depth) =>
@@ -15,17 +18,17 @@ export function folderCrumbs(folder, to, top) {
   return h("nav.crumbs", { "aria-label": "Folder" }, [top, ...parts].map(crumb));
 }
 
-/** The folders above the entry `name`, for the heading of its page. `to` as above. */
+/** Renders links to the parent folders of `name`, for its page heading. `to` is as in `folderCrumbs`. */
 export function folderLinks(name, to, top) {
   const names = name.split("/").slice(0, -1);
   const step = (each, index) => each && [" / ", h("a", { href: to(`${names.slice(0, index + 1).join("/")}/`) }, each)];
   return h("span.folders", h("a", { href: to("") }, top), names.map(step));
 }
 
-/** With a final slash, unless it is empty. */
+/** Adds a trailing slash if needed. An empty text stays empty. */
 export const asFolder = (text = "") => text.replace(/[^/]$/, "$&/");
 
-/** For somebody whose list lacks an entry. `noun`: secret or parameter. */
+/** Returns a form that opens an entry by name, for callers who cannot list it. `noun` is "secret" or "parameter". */
 export function openByName(noun, label) {
   const name = input({ required: true });
   const open = () => (location.hash = address(`${noun}s`, name.value.trim()));

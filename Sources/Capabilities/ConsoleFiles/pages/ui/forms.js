@@ -4,7 +4,8 @@ import { fill, h, newID } from "./dom.js";
 import { problem } from "./problem.js";
 import { guarded } from "./rights.js";
 
-// Browsers keep what they may complete on disk, and some send what they check for spelling elsewhere.
+// Disables browser assistance: browsers store autocomplete data on disk, and some send spell-checked text to remote
+// services.
 const PRIVATE = { autocomplete: "off", spellcheck: "false", autocapitalize: "off", autocorrect: "off" };
 
 export const input = (attributes) => h("input", { ...PRIVATE, ...attributes });
@@ -13,13 +14,13 @@ export const checkbox = (attributes) => h("input", { type: "checkbox", ...attrib
 export const checkField = (label, box) => h("label.check", box, label);
 export const submitButton = (label, tone = "", needs) => guarded(h(`button.primary.${tone}`, { type: "submit" }, label), needs);
 
-/** Fills a control as if somebody had typed. */
+/** Sets a control's value and fires an input event, as if the user had typed. */
 export function typeInto(control, text) {
   control.value = text;
   control.dispatchEvent(new Event("input", { bubbles: true }));
 }
 
-/** A text area turns every line end into LF. This gives the lines of `typed` the ends that they had in `old`. */
+/** Restores the line endings of `old` in `typed`, since a text area normalizes them all to LF. */
 export function withLineEnds(typed, old = "") {
   const [lines, oldLines, ends] = [typed.split("\n"), old.split(/\r\n?|\n/), old.match(/\r\n?|\n/g) ?? []];
   const usual = ends.includes("\r\n") ? "\r\n" : "\n";
@@ -27,7 +28,7 @@ export function withLineEnds(typed, old = "") {
   return lines.map((line, index) => (index < lines.length - 1 ? line + endOf(line, index) : line)).join("");
 }
 
-/** `options`: labels by value. */
+/** `options` maps values to labels. */
 export function select(options, attributes = {}) {
   return h("select", attributes, Object.entries(options).map(([value, label]) => h("option", { value }, label)));
 }
@@ -38,7 +39,10 @@ export function field(label, control, hint) {
   return h(".field.stack", h("label", { for: control.id }, label), control, hint && h("small", { id: `${control.id}-hint` }, hint));
 }
 
-/** A list that offers texts to an input, once they have come. Who may not list them can still type one. */
+/**
+ * Attaches a suggestion list to an input, filled when the promise `texts` resolves. Errors are ignored, since the user
+ * can still type a value.
+ */
 export function suggestions(control, texts) {
   const list = h("datalist", { id: newID() });
   control.setAttribute("list", list.id);
@@ -46,7 +50,9 @@ export function suggestions(control, texts) {
   return list;
 }
 
-/** Does `work` unless the element is at work already. It is not disabled meanwhile, which would take the focus from it. */
+/**
+ * Runs `work` unless the element is already busy. The element is not disabled meanwhile, since it would lose the focus.
+ */
 export async function once(element, work, onError) {
   if (element.ariaBusy) return;
   element.ariaBusy = "true";
@@ -59,7 +65,7 @@ export async function once(element, work, onError) {
   }
 }
 
-/** What `submit` throws is shown below the buttons, and all that was typed stays. */
+/** Creates a form. Errors thrown by `submit` are shown below the buttons, and the input is preserved. */
 export function form(content, buttons, submit) {
   const alert = h("div", { role: "alert" });
   const element = h("form.stack", content, h(".row.buttons", buttons), alert);

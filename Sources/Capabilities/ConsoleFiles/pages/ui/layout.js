@@ -1,4 +1,4 @@
-// What pages are put together from.
+// Building blocks for pages: URLs, times, cards, tables and paging.
 
 import { now } from "../api/node.js";
 import { session } from "../api/session.js";
@@ -8,7 +8,10 @@ import { problem } from "./problem.js";
 
 const LIVE_MILLISECONDS = 2_000;
 
-/** Search text may be a secret value, so it stays in memory. Addresses, which browsers store and synchronize, have only a random key for it. */
+/**
+ * Maps search texts to random keys. A search text may be a secret value, so it stays in memory; URLs, which browsers
+ * store and sync, contain only the key.
+ */
 const searches = new Map();
 session.addEventListener("end", ({ detail: { keepsInput } }) => keepsInput || searches.clear());
 
@@ -23,20 +26,20 @@ function queryOf({ q, ...others }) {
   return text && `?${text}`;
 }
 
-/** The last part may be an object, which becomes the query. */
+/** Builds a URL hash from path segments. If the last argument is an object, it becomes the query string. */
 export function address(...parts) {
   const query = parts.at(-1)?.constructor === Object ? parts.pop() : {};
   return `#/${parts.map(encodeURIComponent).join("/")}${queryOf(query)}`;
 }
 
-/** The query of the present address. `q` is the search text. */
+/** Returns the current URL's query parameters. `q` is the search text. */
 export function asked() {
   const { search, ...query } = Object.fromEntries(new URLSearchParams(location.hash.replace(/^[^?]*/, "")));
   const [q] = [...searches].find(([, key]) => key === search) ?? [];
   return q ? { ...query, q } : query;
 }
 
-/** Replaces the query, without a new page or an entry in the history. */
+/** Replaces the URL's query without navigating or adding a history entry. */
 export const keepInAddress = (query) => history.replaceState(null, "", (location.hash.split("?")[0] || "#/") + queryOf(query));
 
 export const link = (text, ...parts) => h("a", { href: address(...parts) }, text);
@@ -48,7 +51,7 @@ export const count = (number, noun) => `${number.toLocaleString("en")} ${noun}${
 const MOMENT = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "medium" });
 const DAY = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeZone: "UTC" });
 
-/** `when`: seconds since 1970, or ISO 8601. Shown in the browser's time zone. */
+/** Renders a time, by default in the browser's time zone. `when` is seconds since 1970, or an ISO 8601 string. */
 export function time(when, format = MOMENT) {
   if (!when) return undefined;
   const date = new Date(typeof when === "number" ? when * 1000 : when);
@@ -62,13 +65,13 @@ const UNITS = Object.entries({ year: 365 * 86_400, month: 30 * 86_400, day: 86_4
 
 function distance(date) {
   const seconds = (date - now()) / 1000;
-  // "45 days" says more than "2 months".
+  // Use a larger unit only from two of it upwards: "45 days" is more informative than "2 months".
   const [unit, length] = UNITS.find(([name, size]) => Math.abs(seconds) >= (name === "minute" ? 1 : 2) * size) ?? [];
   if (!unit) return seconds > 2 ? "in under a minute" : "just now";
   return RELATIVE.format(Math.round(seconds / length), unit);
 }
 
-/** "3 hours ago", "in 5 days". */
+/** Renders a relative time, such as "3 hours ago" or "in 5 days". */
 export const ago = (when) => time(when, { format: distance });
 
 export function heading(title, { above, below, actions } = {}) {
@@ -79,18 +82,21 @@ export const card = (title, actions, ...content) => h("section.card.stack", h(".
 
 export const fold = (title, ...content) => h("details", h("summary", title), h(".stack", content));
 
-/** `links`: by name. */
+/** Renders a tab bar. `links` maps tab names to links. */
 export function tabs(label, links, current) {
   links[current]?.setAttribute("aria-current", "page");
   return h("nav.tabs", { "aria-label": label }, Object.values(links));
 }
 
-/** `entries`: values by label. Absent ones are left out. */
+/** Renders a definition list. `entries` maps labels to values; absent values are omitted. */
 export function facts(entries) {
   return h("dl.facts", Object.entries(entries).map(([label, value]) => value && h("div", h("dt", label), h("dd", value))));
 }
 
-/** `columns`: by title, what makes a row's cell. The title "Actions" is only heard. */
+/**
+ * Renders a table. `columns` maps titles to functions that render a row's cell. The title "Actions" is exposed only to
+ * screen readers.
+ */
 export function table(rows, columns, whenEmpty) {
   if (!rows.length) return quiet(whenEmpty);
   const titles = Object.keys(columns);
@@ -99,7 +105,10 @@ export function table(rows, columns, whenEmpty) {
   return h("table", h("thead", h("tr", head)), h("tbody", rows.map((row) => h("tr", cells(row)))));
 }
 
-/** One page of a list at a time. `load` takes where a page begins, and gives its `content` and where the `next` begins. */
+/**
+ * Renders a list one page at a time. `load` takes a page's cursor, and returns the page's `content` and the `next`
+ * cursor.
+ */
 export async function paged(load) {
   const element = h(".stack");
   async function show(starts) {
@@ -112,14 +121,14 @@ export async function paged(load) {
   return element;
 }
 
-/** The same for a list that is at hand. */
+/** Like `paged`, for rows that are already loaded. */
 export function inPages(rows, size, draw) {
   return paged(async (start = 0) => ({ content: await draw(rows.slice(start, start + size)), next: start + size < rows.length && start + size }));
 }
 
 /**
- * Draws what `load` gives, and again every few seconds while `goesOn` says so and somebody can see it.
- * After a failure the last state stays, with nothing green in it.
+ * Renders the result of `load`, and refreshes it every few seconds while `goesOn` returns true and the page is visible.
+ * After a failure the last state stays on screen, without its green styling.
  */
 export async function live(load, draw, goesOn) {
   let [data, loadedAt] = [await load(), now()];
@@ -138,7 +147,7 @@ export async function live(load, draw, goesOn) {
 
   async function update() {
     if (!element.isConnected) return;
-    // A button that is replaced while it is down loses its click.
+    // Do not redraw while a button is pressed, since replacing it would lose the click.
     const isWatched = () => !document.hidden && !document.querySelector("dialog, button:active");
     if (goesOn(data) && isWatched()) {
       const fresh = h("div", await redraw());

@@ -1,10 +1,13 @@
-// Rows of keys and values, to be edited.
+// An editor for key/value rows.
 
 import { button } from "./actions.js";
 import { fill, h } from "./dom.js";
 import { textarea, withLineEnds } from "./forms.js";
 
-/** A cell looks like a field of one line, so Enter must not add a line end to a password. Shift+Enter does. */
+/**
+ * Submits the form on Enter: a cell looks like a single-line field, so Enter must not add a line break to a password.
+ * Shift+Enter adds one.
+ */
 function submitByEnter(event) {
   if (event.key !== "Enter" || event.shiftKey || event.isComposing || !event.target.matches("textarea")) return;
   event.preventDefault();
@@ -12,8 +15,8 @@ function submitByEnter(event) {
 }
 
 /**
- * `pairs`: objects with `Key`, `Value` and perhaps `isMasked`. What nobody types in stays as it is, byte for byte.
- * `extra` makes one more control from a row, its value's field and its name.
+ * Creates the editor. `pairs` are objects with `Key`, `Value` and optionally `isMasked`. Unedited cells are preserved
+ * byte for byte. `extra` builds an additional control from a row, its value field and its label.
  */
 export function pairsEditor(noun, pairs, extra) {
   const rows = pairs.map((pair) => ({ ...pair }));

@@ -1,4 +1,4 @@
-// What went wrong, and what to do about it.
+// Renders errors, with advice on what to do.
 
 import { h, notice } from "./dom.js";
 
@@ -39,7 +39,10 @@ export function problem(error) {
   return notice("bad", title, advice && [h("p", advice), error.message && h("small", error.message)]);
 }
 
-/** What `build` makes, or its problem in that place: one part that fails leaves the rest of a page standing. */
+/**
+ * Returns the result of `build`, or an error notice if it throws, so that one failing part does not break the whole
+ * page.
+ */
 export async function attempt(build) {
   try {
     return await build();

@@ -1,5 +1,5 @@
-// What is secret comes onto the page by a click, and soon leaves it again: at the latest with the event "conceal",
-// when the page is left or the session ends, since a page with input is kept.
+// Reveals secret values on a click, and hides them again after a timeout. The "conceal" event also hides them when the
+// page is left or the session ends, since a page with unsaved input is kept in memory.
 
 import { button } from "./actions.js";
 import { fill, h } from "./dom.js";
@@ -8,7 +8,10 @@ const SHOWN_SECONDS = 30;
 
 export const hiddenValue = (length = 24) => h(".mask", { role: "img", "aria-label": "The value is hidden" }, "•".repeat(length));
 
-/** A `place` that holds `mask`, and a `toggle` that puts what `build` makes there: for a while, unless `isTimed` then says no. */
+/**
+ * Returns a container, `place`, that holds `mask`, and a `toggle` button that replaces the mask with the result of
+ * `build`. The content is hidden after a timeout, unless `isTimed` returns false.
+ */
 export function revealer(label, mask, build, { of, needs, tone = "primary", isTimed = () => true, onHide } = {}) {
   const place = h(".stack", mask);
   const toggle = button(label, () => (mask.isConnected ? show() : hide()), { of, needs, tone });

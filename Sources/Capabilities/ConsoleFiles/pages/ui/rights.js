@@ -1,9 +1,13 @@
-// Controls for what the caller may not do. They keep their place in the order of the Tab key, so that everybody can learn why.
+// Disables controls that the caller lacks permission for. They stay in the tab order, so keyboard users can also find
+// out why.
 
 import { missingRight } from "../api/rights.js";
 import { say } from "./toast.js";
 
-/** Disables the control if the caller lacks a right. `needs`: as for `missingRight`, or nothing. */
+/**
+ * Disables the control if the caller lacks a permission. `needs` is optional, and has the format that `missingRight`
+ * takes.
+ */
 export function guarded(control, needs) {
   if (!needs) return control;
   missingRight(needs).then((action) => {

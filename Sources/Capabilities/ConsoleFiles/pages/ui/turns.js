@@ -1,8 +1,8 @@
-// Many calls, a few at a time.
+// Runs many calls with limited concurrency.
 
 const AT_ONCE = 4;
 
-/** Does `work` for each item while `goesOn` says so, and gives the errors by item. */
+/** Runs `work` for each item while `goesOn` returns true. Returns a map from each failed item to its error. */
 export async function inTurns(items, work, goesOn) {
   const [waiting, errors] = [[...items], new Map()];
   async function worker() {

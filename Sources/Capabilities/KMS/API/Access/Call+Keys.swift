@@ -4,9 +4,9 @@ internal import AuditRecords
 internal import Policies
 package import State
 
-/// How calls find keys, and change them.
+/// Helpers for looking up and changing KMS keys during a call.
 extension Call {
-    /// A key, without a decision.
+    /// Looks up a key without authorizing access to it.
     package func key(named text: String, in owner: AccountID) throws(APIError) -> LoadedKey {
         let name = try keyName(text, in: owner)
         guard let key = try services.keys.key(name) else { throw APIError(key: name.notFound(in: services.scope)) }
@@ -17,7 +17,7 @@ extension Call {
         do { return try KeyName(text, for: owner ?? account, in: services.scope) } catch { throw APIError(key: error) }
     }
 
-    package func check(_ key: LoadedKey, _ use: KeyUse) throws(APIError) -> KeyCheck<Call> {
+    package func keyCheck(_ key: LoadedKey, _ use: KeyUse) throws(APIError) -> KeyCheck<Call> {
         KeyCheck(self, try services.authorizer.rights(of: self), key, use)
     }
 
@@ -25,7 +25,8 @@ extension Call {
 
     // MARK: Changes
 
-    /// Proposes changes that were decided by `key`, and by what was read of its account behind it.
+    /// Proposes changes that were computed from `key` and from later reads of its account. They are rejected if the
+    /// account has changed since `key` was read.
     func propose(
         _ changes: [KeyChange], of key: LoadedKey, answer: PlainOutput = PlainOutput { _ in }
     ) throws(APIError) -> Reply<PlainOutput> {

@@ -1,11 +1,11 @@
 internal import Policies
 
-/// The grants of one key by grantee, so that a decision looks only at those that may be meant for its caller.
+/// One key's grants indexed by grantee, so that authorization examines only the grants that may apply to the caller.
 struct GrantIndex: Sendable {
     struct Grantee: Sendable {
-        /// Lets the grantee in. It decides whether a caller is meant: the index only narrows the search.
+        /// A policy that allows the grantee. It decides whether a caller matches; the index only narrows the search.
         let policy: Policy
-        /// By id.
+        /// Sorted by ID.
         let grants: [KeyGrant]
     }
 
@@ -15,9 +15,9 @@ struct GrantIndex: Sendable {
         var grants: [KeyGrant] = []
     }
 
-    /// By ``lookupName(of:)``, then by grantee.
+    /// Keyed by ``lookupName(of:)``, then by grantee.
     private var entries: [String: [String: Entry]] = [:]
-    /// By the id of the grant.
+    /// Maps each grant ID to its grantee.
     private var grantees: [String: String] = [:]
 
     var count: Int { grantees.count }
@@ -37,7 +37,7 @@ struct GrantIndex: Sendable {
         var found: [Grantee] = []
         for name in [caller.identityID, caller.arn, caller.account].compactMap({ $0 }) {
             for (grantee, entry) in (entries[name] ?? [:]).sorted(by: { $0.key < $1.key }) {
-                let policy = try entry.policy ?? Policy(admitting: grantee)
+                let policy = try entry.policy ?? Policy(allowing: grantee)
                 if entry.policy == nil { entries[name]?[grantee]?.policy = policy }
                 found.append(Grantee(policy: policy, grants: entry.grants))
             }
@@ -52,7 +52,8 @@ struct GrantIndex: Sendable {
         if entries[name]?.isEmpty == true { entries[name] = nil }
     }
 
-    /// A unique id and the ARN of a session mean only callers that have that very name. Any other ARN may mean anybody of its account.
+    /// The index key for a grantee. A unique ID or a session ARN matches only callers with exactly that name. Any other
+    /// ARN may match any caller in its account, so it is indexed by account.
     private static func lookupName(of grantee: String) -> String {
         let fields = grantee.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
         return fields.count == 6 && fields[2] != "sts" ? String(fields[4]) : grantee

@@ -9,21 +9,22 @@ extension Action {
     package static let generateDataKey = Action("kms:GenerateDataKey")
     static let putKeyPolicy = Action("kms:PutKeyPolicy")
 
-    /// Whether a key can allow it to callers of another account (kms-api.md section 3).
-    package var crossesAccounts: Bool { Self.shared.contains(operation) }
+    /// Whether a key can allow this action to callers from another account (kms-api.md section 3).
+    package var isAllowedCrossAccount: Bool { Self.crossAccountOperations.contains(operation) }
     fileprivate var operation: String { String(name.dropFirst("kms:".count)) }
 
-    private static let shared = Set((KMSShapes.grantOperation.values ?? []) + ["GetKeyRotationStatus", "ListGrants", "RevokeGrant"])
+    private static let crossAccountOperations = Set((KMSShapes.grantOperation.values ?? []) + ["GetKeyRotationStatus", "ListGrants", "RevokeGrant"])
 }
 
-/// A caller before a key's policy, its grants, and the caller's own policies (kms-api.md 7.3).
+/// Authorizes a caller against a key's policy, its grants, and the caller's identity policies (kms-api.md 7.3).
 package struct KeyCheck<Origin: RequestOrigin> {
     package struct Verdict {
         package let decision: Decision
-        /// The one that allows what no policy does.
+        /// The grant that allows the action, if no policy does.
         package var grant: KeyGrant?
-        /// Whether it holds for every call of the caller, with any encryption context, as long as nobody changes who may do what.
-        package var isGeneral = false
+        /// Whether the verdict holds for every call by this caller, with any encryption context, until permissions
+        /// change.
+        package var isCacheable = false
 
         package var isAllowed: Bool { decision.isAllowed }
     }
@@ -31,8 +32,8 @@ package struct KeyCheck<Origin: RequestOrigin> {
     private let facts: RequestFacts<Origin>
     private let key: LoadedKey
     private let use: KeyUse
-    /// For a question of the operator's.
-    package var assumed: [ConditionKey: ContextValue] = [:]
+    /// Condition values that override the request's own, such as those of an operator's what-if query.
+    package var conditionOverrides: [ConditionKey: ContextValue] = [:]
 
     package init(_ origin: Origin, _ rights: CallerRights, _ key: LoadedKey, _ use: KeyUse) {
         facts = RequestFacts(call: origin, rights: rights, resource: nil) { _ in nil }
@@ -40,7 +41,7 @@ package struct KeyCheck<Origin: RequestOrigin> {
     }
 
     package func decide(_ action: Action) throws(APIError) -> Verdict {
-        guard facts.rights.basis.account == key.id.account || action.crossesAccounts else {
+        guard facts.rights.basis.account == key.id.account || action.isAllowedCrossAccount else {
             return Verdict(decision: .implicitlyDenied(lacking: .resource))
         }
         let verdict = try decide(action, on: key.name, by: key.policy)
@@ -52,25 +53,25 @@ package struct KeyCheck<Origin: RequestOrigin> {
         return granted ?? verdict
     }
 
-    /// As ``decide(_:)``, for requests that differ in the keys that are open.
+    /// Like ``decide(_:)``, but for all requests that differ only in the condition keys for which `isUnknown` is true.
     ///
-    /// - Parameter action: One that crosses accounts.
-    package func prospect(of action: Action, isOpen: (ConditionKey) -> Bool) throws(APIError) -> (prospect: Prospect, grant: KeyGrant?) {
-        func prospect(on name: ResourceName, by policy: Policy) -> Prospect {
+    /// - Parameter action: An action that can be allowed across accounts.
+    package func conditionalAccess(of action: Action, isUnknown: (ConditionKey) -> Bool) throws(APIError) -> (prospect: ConditionalAccess, grant: KeyGrant?) {
+        func prospect(on name: ResourceName, by policy: Policy) -> ConditionalAccess {
             let request = AccessRequest(caller: facts.rights.caller, action: action, resource: name)
-            return facts.rights.policies.prospect(of: request, resourcePolicy: policy, isOpen: isOpen) { try? value($0) }
+            return facts.rights.policies.conditionalAccess(of: request, resourcePolicy: policy, isUnknown: isUnknown) { try? value($0) }
         }
         let byPolicy = prospect(on: key.name, by: key.policy)
-        guard !byPolicy.isForbidden, !byPolicy.isPossible || !byPolicy.needs.isEmpty else { return (byPolicy, nil) }
-        let granted = try firstGrant(covering: action) { grant, policy -> (Prospect, KeyGrant?)? in
+        guard !byPolicy.isForbidden, !byPolicy.isPossible || !byPolicy.requiredAllows.isEmpty else { return (byPolicy, nil) }
+        let granted = try firstGrant(covering: action) { grant, policy -> (ConditionalAccess, KeyGrant?)? in
             var granted = prospect(on: name(for: grant.issuer), by: policy)
             granted.denials = byPolicy.denials
-            return granted.isPossible && (granted.needs.isEmpty || !byPolicy.isPossible) ? (granted, grant) : nil
+            return granted.isPossible && (granted.requiredAllows.isEmpty || !byPolicy.isPossible) ? (granted, grant) : nil
         }
         return granted ?? (byPolicy, nil)
     }
 
-    /// What `body` makes of the first of the caller's grants of which it makes anything.
+    /// Returns the first non-nil result of `body` over the caller's grants that cover `action`.
     private func firstGrant<Found>(covering action: Action, _ body: (KeyGrant, Policy) throws(APIError) -> Found?) throws(APIError) -> Found? {
         for grantee in try key.grants(for: facts.rights.caller) {
             // All grants of one issuer lead to the same decision, and there may be thousands.
@@ -82,7 +83,8 @@ package struct KeyCheck<Origin: RequestOrigin> {
         return nil
     }
 
-    /// A grant speaks for the account that made it: its own callers need nothing else, and those of others need their account's consent.
+    /// Evaluates a grant as if the issuing account owned the key: callers in that account need nothing else, and
+    /// callers in other accounts also need their own account's permission.
     func decide(_ action: Action, by policy: Policy, of account: AccountID) throws(APIError) -> Verdict {
         try decide(action, on: name(for: account), by: policy)
     }
@@ -92,41 +94,41 @@ package struct KeyCheck<Origin: RequestOrigin> {
     private func isCovered(_ action: Action, by grant: KeyGrant.Scope) -> Bool {
         guard grant.operations.contains(action.operation) else { return false }
         if let new = use.grant { return grant.covers(new) }
-        return action.operation == "DescribeKey" || grant.constraint?.admits(use.context) ?? true
+        return action.operation == "DescribeKey" || grant.constraint?.isSatisfied(use.context) ?? true
     }
 
     private func decide(_ action: Action, on name: ResourceName, by policy: Policy) throws(APIError) -> Verdict {
-        var (isLasting, asksForContext) = (true, false)
+        var (isSameForAllCalls, usesEncryptionContext) = (true, false)
         var failure: APIError?
         let request = AccessRequest(caller: facts.rights.caller, action: action, resource: name)
-        let decision = facts.rights.policies.decide(request, resourcePolicy: policy) { asked in
-            if !asked.isSameForAllCalls, !asked.isOfKMS { isLasting = false }
-            if case .other(let name) = asked, name.hasPrefix(KeyUse.contextPrefix) { asksForContext = true }
-            do throws(APIError) { return try value(asked) } catch {
+        let decision = facts.rights.policies.decide(request, resourcePolicy: policy) { conditionKey in
+            if !conditionKey.isSameForAllCalls, !conditionKey.isKMSCondition { isSameForAllCalls = false }
+            if case .other(let name) = conditionKey, name.hasPrefix(KeyUse.contextPrefix) { usesEncryptionContext = true }
+            do throws(APIError) { return try value(conditionKey) } catch {
                 failure = error
                 return nil
             }
         }
         if let failure { throw failure }
-        return Verdict(decision: decision, isGeneral: isLasting && !asksForContext)
+        return Verdict(decision: decision, isCacheable: isSameForAllCalls && !usesEncryptionContext)
     }
 
-    package func value(_ asked: ConditionKey) throws(APIError) -> ContextValue? {
-        if let value = assumed[asked] { return value }
-        switch asked {
+    package func value(_ conditionKey: ConditionKey) throws(APIError) -> ContextValue? {
+        if let value = conditionOverrides[conditionKey] { return value }
+        switch conditionKey {
         case .known(.resourceAccount): return .text(key.name.account)
         case .resourceTag(let name): return ContextValue(tagValues: key.record.tags.filter { $0.key.rawValue.lowercased() == name }.map(\.value))
         case .other("kms:calleraccount"): return .text(facts.call.principal.account)
         case .other("kms:resourcealiases"): return .texts(try key.aliases())
         case .other(let name) where name.hasPrefix(KeyUse.contextPrefix):
-            // Conditions know no case of names, and a second spelling must not lead around a Deny.
-            guard case .texts? = use.value(asked) else { return use.value(asked) }
+            // Condition keys are case-insensitive, so a second spelling of a name must not be able to bypass a Deny.
+            guard case .texts? = use.value(conditionKey) else { return use.value(conditionKey) }
             throw APIError(.accessDenied, "A policy asks for a name that the encryption context has twice, in different letter case.")
-        default: return use.value(asked) ?? facts.value(asked)
+        default: return use.value(conditionKey) ?? facts.value(conditionKey)
         }
     }
 }
 
 extension ConditionKey {
-    fileprivate var isOfKMS: Bool { if case .other(let name) = self { name.hasPrefix("kms:") } else { false } }
+    fileprivate var isKMSCondition: Bool { if case .other(let name) = self { name.hasPrefix("kms:") } else { false } }
 }

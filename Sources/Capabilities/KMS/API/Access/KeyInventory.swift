@@ -5,17 +5,18 @@ internal import State
 internal import Synchronization
 internal import Threads
 
-/// What the state cannot look up in one step: how many keys and aliases an account has, the aliases of a key, and its grants by grantee.
+/// In-memory indexes for what the state cannot look up directly: an account's key and alias counts, a key's aliases,
+/// and a key's grants by grantee.
 ///
-/// Each part is read when a call first needs it, and from then on only where it changed. An answer is at least as new as the ``AccessBasis`` that
-/// the question names; if it is newer, a change that was decided by it is refused. Safe from any thread.
+/// Each index is loaded on first use and then updated incrementally. A result is at least as new as the ``AccessBasis``
+/// passed in; if it is newer, a change based on it is rejected when applied. Thread-safe.
 ///
-/// The answers that decisions need are kept for their revision, so that reads find them without a shared lock.
+/// Results that authorization needs are cached per revision, so that reads find them without taking a shared lock.
 final class KeyInventory: Sendable {
-    /// Most keys of one account whose grants are kept; when there are more, all are dropped.
+    /// Maximum number of keys per account whose grants are cached; all are evicted when the limit is reached.
     private static let grantedKeyCountMax = 1_024
-    /// Most answers of one kind that are kept; when there are more, all are dropped.
-    private static let answerCountMax = 4_096
+    /// Maximum number of entries in each result cache; a cache is cleared when it is full.
+    private static let cachedResultCountMax = 4_096
 
     private struct Aliases {
         var targets: [String: KeyID] = [:]
@@ -32,7 +33,7 @@ final class KeyInventory: Sendable {
     }
 
     private struct Contents {
-        /// Everything that is loaded is at least this new.
+        /// All loaded data is at least as new as this revision.
         var revision: UInt64
         var keyUUIDs: Set<String>?
         var aliases: Aliases?
@@ -53,26 +54,26 @@ final class KeyInventory: Sendable {
         }
     }
 
-    /// A lock for each account, so that loading one holds up no other.
+    /// Each account has its own lock, so that loading one account does not block the others.
     private final class Account: Sendable {
         let contents: Mutex<Contents>
 
         init(revision: UInt64) { contents = Mutex(Contents(revision: revision)) }
     }
 
-    private struct CallerOfKey: Hashable {
+    private struct GrantCacheKey: Hashable {
         let key: KeyID
         let caller: Caller
     }
 
     let store: StateStore
     private let accounts = Mutex<[AccountID: Account]>([:])
-    private let knownAliases = SharedCache<KeyID, (basis: AccessBasis, names: [String])>(countMax: answerCountMax)
-    private let knownGrants = SharedCache<CallerOfKey, (basis: AccessBasis, grantees: [GrantIndex.Grantee])>(countMax: answerCountMax)
+    private let aliasCache = SharedCache<KeyID, (basis: AccessBasis, names: [String])>(countMax: cachedResultCountMax)
+    private let grantCache = SharedCache<GrantCacheKey, (basis: AccessBasis, grantees: [GrantIndex.Grantee])>(countMax: cachedResultCountMax)
 
     init(store: StateStore) { self.store = store }
 
-    /// With the default key.
+    /// The number of keys in the account, including the default keys.
     func keyCount(_ basis: AccessBasis) throws(APIError) -> Int {
         try read(basis) { contents in
             if contents.keyUUIDs == nil { contents.keyUUIDs = Set(try store.keyUUIDs(of: basis.account)) }
@@ -80,16 +81,16 @@ final class KeyInventory: Sendable {
         }
     }
 
-    /// With that of the default key.
+    /// The number of aliases in the account, including those of the default keys.
     func aliasCount(_ basis: AccessBasis) throws(APIError) -> Int {
         try read(basis) { contents in try aliases(of: basis.account, &contents).targets.count }
     }
 
-    /// By name.
+    /// Returns the key's alias names, sorted.
     func aliases(of key: KeyID, _ basis: AccessBasis) throws(APIError) -> [String] {
-        if let known = knownAliases.value(for: key, where: { $0.basis == basis }) { return known.names }
+        if let known = aliasCache.value(for: key, where: { $0.basis == basis }) { return known.names }
         let names = try read(basis) { contents in try aliases(of: basis.account, &contents).byKey[key]?.sorted() ?? [] }
-        knownAliases.insert((basis, names), for: key)
+        aliasCache.insert((basis, names), for: key)
         return names
     }
 
@@ -100,22 +101,22 @@ final class KeyInventory: Sendable {
         }
     }
 
-    /// Those that may be meant for a caller, by grantee.
+    /// Returns the grants that may apply to a caller, grouped by grantee.
     func grants(on key: KeyID, for caller: Caller, _ basis: AccessBasis) throws(APIError) -> [GrantIndex.Grantee] {
-        let question = CallerOfKey(key: key, caller: caller)
-        if let known = knownGrants.value(for: question, where: { $0.basis == basis }) { return known.grantees }
+        let cacheKey = GrantCacheKey(key: key, caller: caller)
+        if let known = grantCache.value(for: cacheKey, where: { $0.basis == basis }) { return known.grantees }
         let grantees = try read(basis) { contents in
             try loadGrants(on: key, &contents)
             return try contents.grants[key]?.grantees(for: caller) ?? []
         }
-        knownGrants.insert((basis, grantees), for: question)
+        grantCache.insert((basis, grantees), for: cacheKey)
         return grantees
     }
 
-    /// Frees outdated answers, each of which may hold an old list of grants.
-    func forgetAnswers() {
-        knownAliases.removeAll { _ in true }
-        knownGrants.removeAll { _ in true }
+    /// Clears the result caches, since each stale entry may retain an old list of grants.
+    func clearCachedResults() {
+        aliasCache.removeAll { _ in true }
+        grantCache.removeAll { _ in true }
     }
 
     // MARK: Loading
@@ -126,9 +127,10 @@ final class KeyInventory: Sendable {
             accounts[basis.account] = account
             return account
         }
-        return try store.ask { store in
-            // Callers may wait for the lock within a read, for which a growth of the map waits. So the lock's holder must be within a read,
-            // too: then its own reads do not wait for that growth.
+        return try store.runQuery { store in
+            // Callers may wait for the lock inside a read transaction, and LMDB map growth waits for those
+            // transactions. The lock holder must therefore be inside a read transaction too, so that its own reads do
+            // not wait for the growth and deadlock.
             try store.environment.read { _ in
                 try account.contents.withLock { contents -> Value in
                     if contents.revision < basis.revision { try update(&contents, to: basis) }
@@ -139,9 +141,9 @@ final class KeyInventory: Sendable {
     }
 
     private func update(_ contents: inout Contents, to basis: AccessBasis) throws {
-        if let news = try store.keyChanges(of: basis.account, after: contents.revision) {
-            for change in news.changes { contents.apply(change) }
-            contents.revision = news.revision
+        if let delta = try store.keyChanges(of: basis.account, after: contents.revision) {
+            for change in delta.changes { contents.apply(change) }
+            contents.revision = delta.revision
         } else {
             contents = Contents(revision: basis.revision)
         }

@@ -2,14 +2,14 @@ internal import API
 package import Policies
 internal import State
 
-/// How somebody wants to use a key, as far as policies and grants ask about it.
+/// How a caller wants to use a key: the request attributes that policies and grants can test.
 package struct KeyUse: Sendable {
-    /// Another service, which uses the key in the caller's name.
-    package struct Via: Sendable {
-        /// As in its host names: `secretsmanager`.
+    /// Another service that uses the key on the caller's behalf.
+    package struct ViaService: Sendable {
+        /// The service name as it appears in host names, such as `secretsmanager`.
         let service: String
         let region: String
-        /// Put together only when a policy or a grant asks for it, which few do.
+        /// Built lazily, since few policies or grants test the context.
         let context: @Sendable () -> EncryptionContext
 
         package init(_ service: String, in region: String, context: @escaping @Sendable () -> EncryptionContext) {
@@ -17,23 +17,24 @@ package struct KeyUse: Sendable {
         }
     }
 
-    /// Of a direct call.
-    var given: EncryptionContext?
-    var via: Via?
-    /// By which the key was named.
+    /// The encryption context of a direct KMS call.
+    var directContext: EncryptionContext?
+    var via: ViaService?
+    /// The alias that the request used to name the key, if any.
     var alias: String?
-    /// Of a grant that is to be made.
+    /// The scope of the grant being created, for CreateGrant.
     var grant: KeyGrant.Scope?
-    /// Condition keys of one operation, in lower case.
-    var facts: [String: ContextValue] = [:]
-    /// Those that the request brings.
+    /// Operation-specific condition values, keyed by lower-case condition key.
+    var conditionValues: [String: ContextValue] = [:]
+    /// The tags in the request.
     var tags: [TagInput]?
 
-    var context: EncryptionContext { via?.context() ?? given ?? EncryptionContext() }
+    var context: EncryptionContext { via?.context() ?? directContext ?? EncryptionContext() }
 
     package static let contextPrefix = "kms:encryptioncontext:"
 
-    /// What does not depend on the key: all keys here are of one sort.
+    /// Returns the condition values that do not depend on the particular key. All keys here have the same spec, usage
+    /// and origin.
     package func value(_ key: ConditionKey) -> ContextValue? {
         switch key {
         case .known(.viaAWSService): return .flag(via != nil)
@@ -42,7 +43,7 @@ package struct KeyUse: Sendable {
         case .other("kms:viaservice"): return via.map { .text("\($0.service).\($0.region).amazonaws.com") }
         case .other("kms:requestalias"): return alias.map { .text($0) }
         case .other("kms:encryptioncontextkeys"): return context.pairs.isEmpty ? nil : .texts(context.pairs.map(\.key.rawValue))
-        case .other("kms:encryptionalgorithm"): return given == nil && via == nil ? nil : .text(KMSShapes.symmetric)
+        case .other("kms:encryptionalgorithm"): return directContext == nil && via == nil ? nil : .text(KMSShapes.symmetric)
         case .other("kms:keyspec"), .other("kms:customermasterkeyspec"): return .text(KMSShapes.symmetric)
         case .other("kms:keyusage"), .other("kms:customermasterkeyusage"): return .text("ENCRYPT_DECRYPT")
         case .other("kms:keyorigin"): return .text("AWS_KMS")
@@ -50,7 +51,7 @@ package struct KeyUse: Sendable {
         case .other(let name) where name.hasPrefix(Self.contextPrefix):
             let values = context.pairs.filter { Self.contextPrefix + $0.key.rawValue.lowercased() == name }.map(\.value)
             return values.count > 1 ? .texts(values) : values.first.map { .text($0) }
-        case .other(let name): return facts[name]
+        case .other(let name): return conditionValues[name]
         default: return tags?.condition(key)
         }
     }
@@ -58,7 +59,7 @@ package struct KeyUse: Sendable {
 
 extension KeyUse {
     /// - Parameter context: Nil for a call that neither encrypts nor decrypts.
-    package init(context: EncryptionContext?, alias: String? = nil) { self.init(given: context, alias: alias) }
+    package init(context: EncryptionContext?, alias: String? = nil) { self.init(directContext: context, alias: alias) }
 
-    package init(through service: Via, alias: String?) { self.init(via: service, alias: alias) }
+    package init(through service: ViaService, alias: String?) { self.init(via: service, alias: alias) }
 }

@@ -2,12 +2,13 @@ internal import API
 internal import Crypto
 internal import JSON
 
-/// Random bytes, with a copy under a key or without (kms-api.md section 6).
+/// Operations that generate random bytes, with or without a copy encrypted under a key (kms-api.md section 6).
 extension KMS {
     enum GenerateDataKey: KMSQuery {
         struct Input: InputStructure {
             let cipher: CipherInput
-            /// In bytes, as often as the caller has said it.
+            /// The key length in bytes, once for each of `KeySpec` and `NumberOfBytes` that is present. Exactly one is
+            /// valid.
             let lengths: [Int64]
             let options: CipherOptions
 
@@ -27,7 +28,7 @@ extension KMS {
         static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try input.key(call) }
 
         static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
-            try KMS.dataKey(input, under: key, isShown: true, call)
+            try KMS.dataKey(input, under: key, includesPlaintext: true, call)
         }
     }
 
@@ -37,30 +38,30 @@ extension KMS {
         static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try input.key(call) }
 
         static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
-            try KMS.dataKey(input, under: key, isShown: false, call)
+            try KMS.dataKey(input, under: key, includesPlaintext: false, call)
         }
     }
 
-    private static func dataKey(_ input: GenerateDataKey.Input, under key: LoadedKey, isShown: Bool, _ call: Call) throws(APIError) -> PlainOutput {
+    private static func dataKey(_ input: GenerateDataKey.Input, under key: LoadedKey, includesPlaintext: Bool, _ call: Call) throws(APIError) -> PlainOutput {
         let plaintext = SecretBytes.random(count: Int(input.lengths[0]))
         let blob = try input.cipher.encrypt(plaintext, under: key, call)
         return try input.options.answer { json in
             json.member("KeyId", key.arn)
             json.member("KeyMaterialId", key.record.newest.materialID)
             json.member("CiphertextBlob", blob)
-            if isShown { json.member("Plaintext", base64: plaintext) }
+            if includesPlaintext { json.member("Plaintext", base64: plaintext) }
         }
     }
 
     enum GenerateRandom: KMSQuery {
         struct Input: InputStructure {
             let length: Int64?
-            let namesStore: Bool
+            let hasCustomKeyStore: Bool
             let options: CipherOptions
 
             init(reading members: inout Members) {
                 length = members.optional("NumberOfBytes", KMSShapes.byteCount)
-                namesStore = members.isPresent("CustomKeyStoreId")
+                hasCustomKeyStore = members.isPresent("CustomKeyStoreId")
                 options = CipherOptions(reading: &members)
             }
         }
@@ -69,7 +70,7 @@ extension KMS {
 
         static func answer(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> PlainOutput {
             guard let length = input.length else { throw APIError(.validation, "NumberOfBytes is required.") }
-            guard !input.namesStore else { throw .unsupportedByKMS("custom key stores") }
+            guard !input.hasCustomKeyStore else { throw .unsupportedByKMS("custom key stores") }
             return try input.options.answer { $0.member("Plaintext", base64: .random(count: Int(length))) }
         }
     }

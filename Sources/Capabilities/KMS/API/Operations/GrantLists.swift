@@ -4,7 +4,7 @@ internal import JSON
 internal import Policies
 internal import State
 
-/// Lists of grants (kms-api.md section 9).
+/// Operations that list grants (kms-api.md section 9).
 extension KMS {
     enum ListGrants: KMSQuery {
         struct Input: InputStructure {
@@ -22,10 +22,10 @@ extension KMS {
         static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try NamedKey(input.list.keyID, call) }
 
         static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
-            let grantee = try input.grantee.map { name throws(APIError) in try call.party(name) }
+            let grantee = try input.grantee.map { name throws(APIError) in try call.grantPrincipal(name) }
             func isWanted(_ grant: KeyGrant) -> Bool { grantee == nil || grant.grantee == grantee }
-            let window = try input.list.paging.window(of: key.arn, usually: KMSPaging.grantCount, call)
-            let grants = try call.store.ask { store -> [KeyGrant] in
+            let window = try input.list.paging.window(of: key.arn, defaultLimit: KMSPaging.defaultGrantLimit, call)
+            let grants = try call.store.runQuery { store -> [KeyGrant] in
                 guard let id = input.grantID else { return try store.grants(on: key.id, after: window.after, limit: window.limit, where: isWanted) }
                 return [try store.grant(id, on: key.id)].compactMap { $0 }.filter(isWanted)
             }
@@ -35,11 +35,11 @@ extension KMS {
 
     enum ListRetirableGrants: KMSQuery {
         struct Input: InputStructure {
-            let retirer: String
+            let retiringPrincipal: String
             let paging: KMSPaging
 
             init(reading members: inout Members) {
-                retirer = members.required("RetiringPrincipal", KMSShapes.principal)
+                retiringPrincipal = members.required("RetiringPrincipal", KMSShapes.principal)
                 paging = KMSPaging(reading: &members)
             }
         }
@@ -47,30 +47,30 @@ extension KMS {
         static func subject(of input: Input, _ call: Call) -> AnyResource { AnyResource() }
 
         static func answer(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> PlainOutput {
-            guard ResourceName(arn: input.retirer)?.account ?? input.retirer == call.principal.account else {
-                throw APIError(.kms(.invalidARN), "The retiring principal must be one of your account: \(input.retirer)")
+            guard ResourceName(arn: input.retiringPrincipal)?.account ?? input.retiringPrincipal == call.principal.account else {
+                throw APIError(.kms(.invalidARN), "The retiring principal must be one of your account: \(input.retiringPrincipal)")
             }
-            let retirer = try call.party(input.retirer)
-            let grants = try call.store.ask { try $0.grants(retiredBy: retirer) }
-            return try input.paging.page(of: grants.sorted { $0.id < $1.id }, about: retirer, call)
+            let principal = try call.grantPrincipal(input.retiringPrincipal)
+            let grants = try call.store.runQuery { try $0.grants(retiredBy: principal) }
+            return try input.paging.page(of: grants.sorted { $0.id < $1.id }, about: principal, call)
         }
     }
 }
 
 extension KMSPaging {
-    fileprivate static let grantCount = 50
+    fileprivate static let defaultGrantLimit = 50
 
     fileprivate func page(of grants: [KeyGrant], about subject: String, _ call: Call) throws(APIError) -> PlainOutput {
-        /// Of one who is gone the unique id is left.
-        @Sendable func shown(_ party: String) -> String { (try? call.services.identities.arn(ofPrincipal: party)) ?? party }
-        return try page("Grants", grants, of: subject, usually: Self.grantCount, call, place: \.id) { json, grant in
+        /// Returns the principal's ARN, or its unique ID if the principal was deleted.
+        @Sendable func displayName(_ principal: String) -> String { (try? call.services.identities.arn(ofPrincipal: principal)) ?? principal }
+        return try page("Grants", grants, of: subject, defaultLimit: Self.defaultGrantLimit, call, sortKey: \.id) { json, grant in
             json.member("KeyId", grant.key.arn(in: call.services.scope))
             json.member("GrantId", grant.id)
             json.member("Name", grant.name ?? "")
             json.member("CreationDate", grant.createdAt)
-            json.member("GranteePrincipal", shown(grant.grantee))
-            json.member("RetiringPrincipal", ifAny: grant.retirer.map(shown))
-            json.member("IssuingAccount", call.root(of: grant.issuer))
+            json.member("GranteePrincipal", displayName(grant.grantee))
+            json.member("RetiringPrincipal", ifAny: grant.retiringPrincipal.map(displayName))
+            json.member("IssuingAccount", call.rootARN(of: grant.issuer))
             json.array("Operations", grant.scope.operations) { $0.string($1) }
             guard let constraint = grant.scope.constraint else { return }
             json.object("Constraints") { json in

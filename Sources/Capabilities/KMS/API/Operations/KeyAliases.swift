@@ -1,7 +1,7 @@
 internal import API
 internal import JSON
 
-/// Other names for keys (kms-api.md section 8). A change needs the right on the alias, and on each key that it touches.
+/// Alias operations (kms-api.md section 8). A change needs permission on the alias and on each key that it affects.
 extension KMS {
     package static let reservedAliasPrefix = "alias/aws/"
     static let aliasesPerKeyMax = 50
@@ -17,7 +17,7 @@ extension KMS {
                 target = members.required("TargetKeyId", KMSShapes.keyID)
             }
 
-            /// The key that the alias is to name.
+            /// The key that the alias will point to.
             fileprivate func targetKey(_ call: Call) throws(APIError) -> NamedKey {
                 guard try call.keyName(target).aliasName == nil else { throw APIError(.validation, "Aliases must refer to keys. Not aliases") }
                 return try NamedKey(target, call)
@@ -31,7 +31,7 @@ extension KMS {
             guard try call.authorize(on: try NamedAlias(input.name)) == nil else {
                 throw APIError(.kms(.alreadyExists), "An alias with the name \(call.arn(ofAlias: input.name)) already exists")
             }
-            // The count includes those of the two default keys.
+            // The count includes the aliases of the two default keys.
             guard try call.services.keys.inventory.aliasCount(key.basis) <= aliasesPerAccountMax + 1 else {
                 throw APIError(.limitExceeded, "An account can have \(aliasesPerAccountMax) aliases.")
             }
@@ -86,12 +86,12 @@ extension KMS {
                     throw APIError(key: name.notFound(in: call.services.scope))
                 }
                 let names = try key.aliases()
-                aliases = try call.store.ask { store in try names.compactMap { try store.alias($0, of: call.account) } }.filter { $0.key == key.id }
+                aliases = try call.store.runQuery { store in try names.compactMap { try store.alias($0, of: call.account) } }.filter { $0.key == key.id }
             } else {
-                let window = try input.paging.window(of: "", usually: 50, call)
-                aliases = try call.store.ask { try $0.aliases(of: call.account, after: window.after, limit: window.limit) }
+                let window = try input.paging.window(of: "", defaultLimit: 50, call)
+                aliases = try call.store.runQuery { try $0.aliases(of: call.account, after: window.after, limit: window.limit) }
             }
-            return try input.paging.page("Aliases", aliases, of: input.keyID ?? "", usually: 50, call, place: \.name) { json, alias in
+            return try input.paging.page("Aliases", aliases, of: input.keyID ?? "", defaultLimit: 50, call, sortKey: \.name) { json, alias in
                 json.member("AliasName", alias.name)
                 json.member("AliasArn", call.arn(ofAlias: alias.name))
                 json.member("TargetKeyId", alias.key.uuid)
@@ -110,7 +110,7 @@ extension Call {
 
 extension LoadedKey {
     fileprivate func requireRoom(forAlias name: String) throws(APIError) {
-        try requireKept()
+        try requireNotPendingDeletion()
         guard try aliases().count(where: { $0 != name }) < KMS.aliasesPerKeyMax else {
             throw APIError(.limitExceeded, "A key can have \(KMS.aliasesPerKeyMax) aliases.")
         }

@@ -73,30 +73,32 @@ extension KMS {
             }
         }
 
-        /// The key of the ciphertext. The right to the other key is asked for once the ciphertext has been decrypted.
+        /// The key that encrypted the ciphertext. The destination key is authorized after the ciphertext has been
+        /// decrypted.
         struct Source: KMSSubject {
             let key: NamedKey
-            /// What policies are told: whether the destination is the same key.
+            /// Whether the destination is the same key. Policies see this as `kms:ReEncryptOnSameKey`.
             let isDestination: Bool
 
-            func admit(_ action: Action, _ call: Call, _ rights: CallerRights) throws(APIError) -> (key: LoadedKey, isDestination: Bool) {
-                (try key.admit(Action("kms:ReEncryptFrom"), call, rights), isDestination)
+            func resolveAndAuthorize(_ action: Action, _ call: Call, _ rights: CallerRights) throws(APIError) -> (key: LoadedKey, isDestination: Bool) {
+                (try key.resolveAndAuthorize(Action("kms:ReEncryptFrom"), call, rights), isDestination)
             }
         }
 
-        private static func facts(onSameKey isSame: Bool) -> [String: ContextValue] { ["kms:reencryptonsamekey": .flag(isSame)] }
+        private static func conditionValues(onSameKey isSame: Bool) -> [String: ContextValue] { ["kms:reencryptonsamekey": .flag(isSame)] }
 
         static func subject(of input: Input, _ call: Call) throws(APIError) -> Source {
             let isSame = try call.services.keys.key(try call.keyName(input.destination.keyID ?? ""))?.id == input.blob.generation?.key
-            return Source(key: try input.source.key(decrypting: input.blob, facts: facts(onSameKey: isSame), call), isDestination: isSame)
+            return Source(key: try input.source.key(decrypting: input.blob, conditionValues: conditionValues(onSameKey: isSame), call), isDestination: isSame)
         }
 
         static func answer(_ input: Input, on found: Source.Found, _ call: Call) throws(APIError) -> PlainOutput {
             let (source, plaintext) = try input.source.decrypt(input.blob, under: found.key, call)
-            let destination = try input.destination.encryptingKey(facts: facts(onSameKey: found.isDestination), call)
+            let destination = try input.destination.encryptingKey(conditionValues: conditionValues(onSameKey: found.isDestination), call)
             let key = try call.authorize(Action("kms:ReEncryptTo"), on: destination)
             let blob = try input.destination.encrypt(plaintext, under: key, call)
-            // An alias was moved in between, and what policies were told is not true any more.
+            // An alias was repointed in the meantime, so policies were evaluated with an outdated
+            // `kms:ReEncryptOnSameKey`.
             guard (key.id == source.key) == found.isDestination else { throw .accessChanged }
             return try input.options.answer { json in
                 json.member("KeyId", key.arn)
@@ -116,11 +118,11 @@ struct CiphertextInput: InputStructure {
 
     init(reading members: inout Members) { bytes = members.required("CiphertextBlob", KMSShapes.ciphertext).withUnsafeBytes { [UInt8]($0) } }
 
-    /// That which made it; nil if it is damaged.
+    /// The key generation that produced the ciphertext; nil if the ciphertext is malformed.
     var generation: KeyGeneration? { KeyMaterial.reference(in: bytes).flatMap { KeyGeneration(reference: $0) } }
 }
 
-/// Key, context and algorithm of one encryption or decryption.
+/// The key, context and algorithm of one encryption or decryption.
 struct CipherInput: Sendable {
     let keyID: String?
     private let context: EncryptionContext
@@ -132,19 +134,19 @@ struct CipherInput: Sendable {
         algorithm = members.optional(prefix + "EncryptionAlgorithm", KMSShapes.algorithm) ?? KMSShapes.symmetric
     }
 
-    func encryptingKey(facts: [String: ContextValue] = [:], _ call: Call) throws(APIError) -> NamedKey {
+    func encryptingKey(conditionValues: [String: ContextValue] = [:], _ call: Call) throws(APIError) -> NamedKey {
         try context.check()
-        return try NamedKey(keyID ?? "", use: KeyUse(given: context, facts: facts), takesAlias: true, call)
+        return try NamedKey(keyID ?? "", use: KeyUse(directContext: context, conditionValues: conditionValues), allowsAlias: true, call)
     }
 
-    /// The key that the caller names, or else that which the ciphertext names.
-    func key(decrypting blob: CiphertextInput, facts: [String: ContextValue] = [:], _ call: Call) throws(APIError) -> NamedKey {
+    /// The key that the caller names or, by default, the key recorded in the ciphertext.
+    func key(decrypting blob: CiphertextInput, conditionValues: [String: ContextValue] = [:], _ call: Call) throws(APIError) -> NamedKey {
         try context.check()
         guard keyID != nil || algorithm == KMSShapes.symmetric else { throw APIError(.validation, "KeyId must not be null") }
         guard let generation = blob.generation else { throw .invalidCiphertext }
-        let use = KeyUse(given: context, facts: facts)
+        let use = KeyUse(directContext: context, conditionValues: conditionValues)
         guard let keyID else { return NamedKey(inCiphertext: generation.key, use) }
-        return try NamedKey(keyID, use: use, takesAlias: true, call)
+        return try NamedKey(keyID, use: use, allowsAlias: true, call)
     }
 
     /// - Returns: The blob in base64.
@@ -173,7 +175,7 @@ struct CipherInput: Sendable {
     }
 }
 
-/// What keeps the result of a cryptographic operation from its caller.
+/// Request options that prevent a cryptographic operation from returning its result: `DryRun` and `Recipient`.
 struct CipherOptions: InputStructure {
     private let isDryRun: Bool
     private let hasRecipient: Bool

@@ -7,7 +7,8 @@ internal import JSON
 internal import Policies
 internal import State
 
-/// Making and ending grants (kms-api.md section 9). One counts on every node when it is answered, so its token only serves to retire it.
+/// Operations that create and end grants (kms-api.md section 9). A grant is in effect on every node once the call
+/// returns, so its token is only used to retire it.
 extension KMS {
     enum CreateGrant: KMSOperation {
         static let grantsPerKeyMax = 1_000
@@ -15,18 +16,18 @@ extension KMS {
         struct Input: InputStructure {
             let keyID: String
             let grantee: String
-            let retirer: String?
+            let retiringPrincipal: String?
             let operations: [String]
             let constraints: GrantConstraints?
             let name: String?
             let isDryRun: Bool
-            let namesService: Bool
+            let hasServicePrincipal: Bool
 
             init(reading members: inout Members) {
                 keyID = members.required("KeyId", KMSShapes.keyID)
-                namesService = members.isPresent("GranteeServicePrincipal") || members.isPresent("RetiringServicePrincipal")
-                grantee = namesService ? "" : members.required("GranteePrincipal", KMSShapes.principal)
-                retirer = members.optional("RetiringPrincipal", KMSShapes.principal)
+                hasServicePrincipal = members.isPresent("GranteeServicePrincipal") || members.isPresent("RetiringServicePrincipal")
+                grantee = hasServicePrincipal ? "" : members.required("GranteePrincipal", KMSShapes.principal)
+                retiringPrincipal = members.optional("RetiringPrincipal", KMSShapes.principal)
                 operations = members.required("Operations", StringListShape(count: 1...100, element: KMSShapes.grantOperation))
                 constraints = members.optional("Constraints", StructureShape(GrantConstraints.self))
                 name = members.optional("Name", KMSShapes.name)
@@ -39,15 +40,15 @@ extension KMS {
         }
 
         static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
-            guard !input.namesService, input.constraints?.namesSource != true else { throw .unsupportedByKMS("grants for services") }
+            guard !input.hasServicePrincipal, input.constraints?.hasSourceARN != true else { throw .unsupportedByKMS("grants for services") }
             return try NamedKey(input.keyID, use: use(input, try input.scope()), call)
         }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
             let scope = try input.scope()
             try key.requireEnabled()
-            var grant = KeyGrant(key: key.id, issuer: call.account, createdAt: call.now, grantee: try call.party(input.grantee), scope: scope)
-            if let retirer = input.retirer { grant.retirer = try call.party(retirer) }
+            var grant = KeyGrant(key: key.id, issuer: call.account, createdAt: call.now, grantee: try call.grantPrincipal(input.grantee), scope: scope)
+            if let principal = input.retiringPrincipal { grant.retiringPrincipal = try call.grantPrincipal(principal) }
             grant.name = input.name
             grant.id = id(of: grant)
             let isNew = try key.grant(grant.id) == nil
@@ -61,18 +62,19 @@ extension KMS {
         }
 
         private static func use(_ input: Input, _ scope: KeyGrant.Scope) -> KeyUse {
-            var use = KeyUse(given: scope.constraint?.context, grant: scope)
-            use.facts["kms:grantoperations"] = .texts(scope.operations)
-            use.facts["kms:granteeprincipal"] = .text(input.grantee)
-            use.facts["kms:retiringprincipal"] = input.retirer.map { .text($0) }
-            use.facts["kms:grantconstrainttype"] = scope.constraint.map { .text($0.memberName) }
-            use.facts["kms:grantisforawsresource"] = .flag(false)
+            var use = KeyUse(directContext: scope.constraint?.context, grant: scope)
+            use.conditionValues["kms:grantoperations"] = .texts(scope.operations)
+            use.conditionValues["kms:granteeprincipal"] = .text(input.grantee)
+            use.conditionValues["kms:retiringprincipal"] = input.retiringPrincipal.map { .text($0) }
+            use.conditionValues["kms:grantconstrainttype"] = scope.constraint.map { .text($0.memberName) }
+            use.conditionValues["kms:grantisforawsresource"] = .flag(false)
             return use
         }
 
-        /// The same for the same grant under the same name, so that a repeated call makes no second one.
+        /// Derives the grant ID. Identical grants with the same name get the same ID, so that a retried call creates no
+        /// duplicate.
         private static func id(of grant: KeyGrant) -> String {
-            var texts = [grant.key.uuid, grant.issuer.description, grant.grantee, grant.retirer ?? "", grant.name ?? "\(RequestID.random())"]
+            var texts = [grant.key.uuid, grant.issuer.description, grant.grantee, grant.retiringPrincipal ?? "", grant.name ?? "\(RequestID.random())"]
             texts += grant.scope.operations
             if let constraint = grant.scope.constraint { texts += [constraint.memberName] + constraint.context.texts }
             let joined = texts.map { "\($0.utf8.count):\($0)" }.joined()
@@ -118,8 +120,8 @@ extension KMS {
         }
 
         static func subject(of input: Input, _ call: Call) throws(APIError) -> GrantToRetire {
-            let (keyID, grantID) = try named(by: input)
-            // An ARN may name any account's key.
+            let (keyID, grantID) = try keyAndGrantIDs(of: input)
+            // An ARN may name another account's key, whose existence must not be revealed.
             return GrantToRetire(key: try call.keyName(keyID), id: grantID, hidesAbsence: input.keyID?.hasPrefix("arn:") == true)
         }
 
@@ -128,7 +130,7 @@ extension KMS {
             return try call.propose([.removeGrant(found.key.id, id: found.grant.id)], of: found.key)
         }
 
-        private static func named(by input: Input) throws(APIError) -> (keyID: String, grantID: String) {
+        private static func keyAndGrantIDs(of input: Input) throws(APIError) -> (keyID: String, grantID: String) {
             if let keyID = input.keyID, let grantID = input.grantID { return (keyID, grantID) }
             guard let token = input.token else { throw APIError(.validation, "Either a GrantToken, or a KeyId and a GrantId must be specified.") }
             let text = Base64.decode(token.utf8.span.bytes)?.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
@@ -141,12 +143,12 @@ extension KMS {
 struct GrantConstraints: InputStructure {
     private let subset: EncryptionContext?
     private let exact: EncryptionContext?
-    let namesSource: Bool
+    let hasSourceARN: Bool
 
     init(reading members: inout Members) {
         subset = members.optional("EncryptionContextSubset", EncryptionContextShape())
         exact = members.optional("EncryptionContextEquals", EncryptionContextShape())
-        namesSource = members.isPresent("SourceArn")
+        hasSourceARN = members.isPresent("SourceArn")
     }
 
     func constraint() throws(APIError) -> KeyGrant.Constraint? {
@@ -168,11 +170,11 @@ extension KeyGrant.Constraint {
 }
 
 extension Call {
-    /// A grantee or a retiring principal, as a grant stores it.
-    func party(_ name: String) throws(APIError) -> String {
+    /// Validates a grantee or retiring principal and converts it to the form that grants store.
+    func grantPrincipal(_ name: String) throws(APIError) -> String {
         let unknown = APIError(.kms(.invalidARN), "ARN does not refer to a valid principal: \(name)")
-        guard (try? Policy(admitting: name))?.principalAccounts.isEmpty == false else { throw unknown }
-        return try stored(principal: name, orElse: unknown)
+        guard (try? Policy(allowing: name))?.principalAccounts.isEmpty == false else { throw unknown }
+        return try storedForm(principal: name, orThrow: unknown)
     }
 }
 

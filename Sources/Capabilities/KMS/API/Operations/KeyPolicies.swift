@@ -3,20 +3,20 @@ internal import JSON
 internal import Policies
 internal import State
 
-/// The one policy that each key has (kms-api.md section 7).
+/// Validates and normalizes key policies. Each key has exactly one (kms-api.md section 7).
 enum KeyPolicy {
     static let name = "default"
-    static let bypassFact = "kms:bypasspolicylockoutsafetycheck"
-    /// Without white space.
+    static let bypassConditionKey = "kms:bypasspolicylockoutsafetycheck"
+    /// Maximum policy length, excluding white space.
     private static let characterCountMax = 32_768
-    /// With it, so that a key fits into an entry of the log.
+    /// Maximum policy size including white space, so that a key fits in a log entry.
     private static let byteCountMax = 131_072
 
-    /// A document as it is stored: it names users and roles by their unique ids.
+    /// Validates a policy and returns its stored form, in which users and roles are named by their unique IDs.
     ///
-    /// - Parameter document: Nil for that which leaves everything to the policies of the account.
-    static func stored(_ document: String?, _ call: Call) throws(APIError) -> String {
-        guard let document else { return standard(root: call.root(of: call.account)) }
+    /// - Parameter document: Nil selects the default policy, which delegates to the account's IAM policies.
+    static func storedForm(_ document: String?, _ call: Call) throws(APIError) -> String {
+        guard let document else { return defaultPolicy(root: call.rootARN(of: call.account)) }
         let count = document.utf8.count > byteCountMax ? document.utf8.count : PolicyText.countedCharacters(of: document)
         guard count <= characterCountMax else {
             throw APIError(
@@ -29,18 +29,20 @@ enum KeyPolicy {
             if case .unsupportedPrincipal = error.rule { throw unknownPrincipal }
             throw APIError(.malformedPolicyDocument, error.message.isEmpty ? nil : error.message)
         }
-        return try PolicyText.replacingPrincipals(in: document) { name throws(APIError) in try call.stored(principal: name, orElse: unknownPrincipal)
+        return try PolicyText.replacingPrincipals(in: document) { name throws(APIError) in try call.storedForm(principal: name, orThrow: unknownPrincipal)
         }
     }
 
-    /// - Parameter key: With the policy that it is to have.
+    /// Rejects a policy that would prevent the caller from changing it again.
+    ///
+    /// - Parameter key: The key with the proposed policy.
     static func checkLockout(of key: LoadedKey, _ call: Call) throws(APIError) {
-        guard try call.check(key, KeyUse(facts: [bypassFact: .flag(false)])).decide(.putKeyPolicy).isAllowed else {
+        guard try call.keyCheck(key, KeyUse(conditionValues: [bypassConditionKey: .flag(false)])).decide(.putKeyPolicy).isAllowed else {
             throw APIError(.malformedPolicyDocument, "The new key policy will not allow you to update the key policy in the future.")
         }
     }
 
-    private static func standard(root: String) -> String {
+    private static func defaultPolicy(root: String) -> String {
         """
         {
           "Version" : "2012-10-17",
@@ -60,15 +62,15 @@ enum KeyPolicy {
 }
 
 extension Call {
-    func root(of account: AccountID) -> String { "arn:\(services.scope.partition):iam::\(account):root" }
+    func rootARN(of account: AccountID) -> String { "arn:\(services.scope.partition):iam::\(account):root" }
 
-    /// A user or role by its unique id, and an account by the ARN of its root.
+    /// Converts a principal to its stored form: the unique ID for a user or role, and the root ARN for an account.
     ///
-    /// - Parameter unknown: What is thrown for one that is not there.
-    func stored(principal name: String, orElse unknown: APIError) throws(APIError) -> String {
+    /// - Parameter unknown: The error to throw if the principal does not exist.
+    func storedForm(principal name: String, orThrow unknown: APIError) throws(APIError) -> String {
         do throws(APIError) {
             let id = try services.identities.id(ofPrincipal: name)
-            return id ?? AccountID(name).map { root(of: $0) } ?? name
+            return id ?? AccountID(name).map { rootARN(of: $0) } ?? name
         } catch {
             throw error.code == .malformedPolicyDocument ? unknown : error
         }
@@ -78,25 +80,25 @@ extension Call {
 extension KMS {
     enum PutKeyPolicy: KMSOperation {
         struct Input: InputStructure {
-            let place: GetKeyPolicy.Input
+            let target: GetKeyPolicy.Input
             let policy: String
             let skipsLockoutCheck: Bool
 
             init(reading members: inout Members) {
-                place = GetKeyPolicy.Input(reading: &members)
+                target = GetKeyPolicy.Input(reading: &members)
                 policy = members.required("Policy", KMSShapes.policy)
                 skipsLockoutCheck = members.flag("BypassPolicyLockoutSafetyCheck")
             }
         }
 
         static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
-            guard input.place.name == KeyPolicy.name else { throw APIError(.validation, "Invalid policy name") }
-            return try NamedKey(input.place.keyID, use: KeyUse(facts: [KeyPolicy.bypassFact: .flag(input.skipsLockoutCheck)]), call)
+            guard input.target.name == KeyPolicy.name else { throw APIError(.validation, "Invalid policy name") }
+            return try NamedKey(input.target.keyID, use: KeyUse(conditionValues: [KeyPolicy.bypassConditionKey: .flag(input.skipsLockoutCheck)]), call)
         }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
             var record = key.record
-            record.policy = try KeyPolicy.stored(input.policy, call)
+            record.policy = try KeyPolicy.storedForm(input.policy, call)
             let changed = try LoadedKey(record, basis: key.basis, in: call.services.keys.inventory)
             if !input.skipsLockoutCheck { try KeyPolicy.checkLockout(of: changed, call) }
             return try call.propose([.key(record)], of: key)

@@ -4,7 +4,8 @@ internal import Keyring
 internal import Policies
 internal import State
 
-/// New material for a key, which keeps the old for what that has encrypted (kms-api.md 5.5). ``KeySweeper`` keeps the schedules.
+/// Key rotation: a key gets new material, and keeps the old material to decrypt existing ciphertexts (kms-api.md 5.5).
+/// ``KeySweeper`` runs scheduled rotations.
 extension KMS {
     enum EnableKeyRotation: KMSOperation {
         struct Input: InputStructure {
@@ -18,12 +19,12 @@ extension KMS {
         }
 
         static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
-            try NamedKey(input.keyID, use: KeyUse(facts: ["kms:rotationperiodindays": .text("\(input.days)")]), call)
+            try NamedKey(input.keyID, use: KeyUse(conditionValues: ["kms:rotationperiodindays": .text("\(input.days)")]), call)
         }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
             try key.requireEnabled()
-            // A tool that says it again every day does not put the rotation off.
+            // Keep the start time, so that a tool that repeats this call every day does not postpone the rotation.
             let schedule = KeyRecord.Schedule(days: UInt16(input.days), since: key.record.schedule?.since ?? call.now)
             return try call.edit(key) { $0.schedule = schedule }
         }
@@ -54,8 +55,8 @@ extension KMS {
                     "The on-demand rotations limit has been reached for the given keyId. No more on-demand rotations can be performed for this key: "
                         + key.arn)
             }
-            let changes = try call.store.ask { try key.record.rotated(at: call.now, onDemand: true, $0.keyring) }
-            return try call.propose(changes, of: key, answer: key.named)
+            let changes = try call.store.runQuery { try key.record.rotated(at: call.now, onDemand: true, $0.keyring) }
+            return try call.propose(changes, of: key, answer: key.keyIDOutput)
         }
     }
 
@@ -91,8 +92,8 @@ extension KMS {
 
         static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
             let listed = key.record.generations.filter { input.includesFirst || $0.number > 1 }
-            return try input.list.paging.page("Rotations", listed, of: key.arn, usually: 100, call) {
-                KMSPaging.place($0.number)
+            return try input.list.paging.page("Rotations", listed, of: key.arn, defaultLimit: 100, call) {
+                KMSPaging.sortKey($0.number)
             } write: { json, generation in
                 json.member("KeyId", key.arn)
                 json.member("KeyMaterialId", generation.materialID)

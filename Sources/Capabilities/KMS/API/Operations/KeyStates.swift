@@ -3,7 +3,8 @@ internal import JSON
 internal import Policies
 internal import State
 
-/// Enabling, disabling and deleting (kms-api.md 4, 5.2). ``KeySweeper`` deletes a key when its window has ended.
+/// Operations that enable, disable and delete keys (kms-api.md 4, 5.2). ``KeySweeper`` deletes a key when its waiting
+/// period ends.
 extension KMS {
     enum EnableKey: KMSOperation {
         typealias Input = KeyInput
@@ -26,7 +27,7 @@ extension KMS {
     }
 
     private static func set(_ state: KeyRecord.State, of key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        try key.requireKept()
+        try key.requireNotPendingDeletion()
         return try call.edit(key) { $0.state = state }
     }
 
@@ -45,11 +46,11 @@ extension KMS {
             guard (7...30).contains(input.days) || input.days == 0 && call.services.takesShortSchedules else {
                 throw APIError(.validation, "PendingWindowInDays must be between 7 and 30")
             }
-            return try NamedKey(input.keyID, use: KeyUse(facts: ["kms:schedulekeydeletionpendingwindowindays": .text("\(input.days)")]), call)
+            return try NamedKey(input.keyID, use: KeyUse(conditionValues: ["kms:schedulekeydeletionpendingwindowindays": .text("\(input.days)")]), call)
         }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-            try key.requireKept()
+            try key.requireNotPendingDeletion()
             let date = call.now.adding(days: Int(input.days))
             let answer = PlainOutput { json in
                 json.member("KeyId", key.arn)
@@ -68,7 +69,7 @@ extension KMS {
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
             guard case .pendingDeletion = key.record.state else { throw APIError(.kms(.invalidState), "\(key.arn) is not pending deletion.") }
-            return try call.edit(key, answer: key.named) { $0.state = .disabled }
+            return try call.edit(key, answer: key.keyIDOutput) { $0.state = .disabled }
         }
     }
 }

@@ -2,7 +2,7 @@ internal import API
 internal import JSON
 internal import State
 
-/// A tag, as KMS names its members (kms-api.md 5.3).
+/// A tag with the member names that KMS uses (kms-api.md 5.3).
 struct KeyTagInput: InputStructure {
     static let list = StructureListShape(KeyTagInput.self)
     private static let countMax = 50
@@ -13,14 +13,14 @@ struct KeyTagInput: InputStructure {
         tag = TagInput(key: members.required("TagKey", Shapes.tagKey), value: members.required("TagValue", Shapes.tagValue))
     }
 
-    /// Those that are there keep their places.
+    /// Merges `inputs` into `old`. Existing tags keep their positions.
     static func adding(_ inputs: [TagInput], to old: [Tag]) throws(APIError) -> [Tag] {
         let new = inputs.map { Tag(key: TagKey($0.key ?? ""), value: $0.value ?? "") }
         guard Set(new.map(\.key)).count == new.count else { throw APIError(.kms(.tag), "Duplicate tag keys") }
         var tags = old
         for tag in new {
             guard !tag.key.rawValue.lowercased().hasPrefix("aws:") else { throw APIError(.kms(.tag), "Tags beginning with aws: are reserved") }
-            if let place = tags.firstIndex(where: { $0.key == tag.key }) { tags[place] = tag } else { tags.append(tag) }
+            if let index = tags.firstIndex(where: { $0.key == tag.key }) { tags[index] = tag } else { tags.append(tag) }
             guard tags.count <= countMax else { throw APIError(.kms(.tag), "Too many tags") }
         }
         return tags
@@ -44,7 +44,7 @@ extension KMS {
         }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-            try key.requireKept()
+            try key.requireNotPendingDeletion()
             let tags = try KeyTagInput.adding(input.tags, to: key.record.tags)
             return try call.edit(key) { $0.tags = tags }
         }
@@ -66,7 +66,7 @@ extension KMS {
         }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-            try key.requireKept()
+            try key.requireNotPendingDeletion()
             let names = Set(input.names.map { TagKey($0) })
             return try call.edit(key) { record in record.tags.removeAll { names.contains($0.key) } }
         }
@@ -79,9 +79,9 @@ extension KMS {
 
         static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
             let tags = key.record.tags
-            return try input.paging.page("Tags", Array(tags.indices), of: key.arn, usually: 50, call, place: KMSPaging.place) { json, place in
-                json.member("TagKey", tags[place].key.rawValue)
-                json.member("TagValue", tags[place].value)
+            return try input.paging.page("Tags", Array(tags.indices), of: key.arn, defaultLimit: 50, call, sortKey: KMSPaging.sortKey) { json, index in
+                json.member("TagKey", tags[index].key.rawValue)
+                json.member("TagValue", tags[index].value)
             }
         }
     }

@@ -4,7 +4,7 @@ internal import Keyring
 internal import Policies
 internal import State
 
-/// Making keys, and looking at them (kms-api.md 5.1).
+/// Operations that create, describe and list keys (kms-api.md 5.1).
 extension KMS {
     enum CreateKey: KMSOperation {
         static let keysPerAccountMax = 10_000
@@ -16,8 +16,8 @@ extension KMS {
             let tags: [TagInput]?
             let spec: String
             let usage: String?
-            /// Whether its material is to come from elsewhere, or to go there.
-            let isForeign: Bool
+            /// Whether the request asks for a multi-Region key, imported key material or a custom key store.
+            let needsUnsupportedFeature: Bool
 
             init(reading members: inout Members) {
                 policy = members.optional("Policy", KMSShapes.policy)
@@ -28,36 +28,36 @@ extension KMS {
                 spec = specs.compactMap { $0 }.first { $0 != KMSShapes.symmetric } ?? KMSShapes.symmetric
                 usage = members.optional("KeyUsage", KMSShapes.keyUsage)
                 let origin = members.optional("Origin", KMSShapes.oneOf("AWS_KMS EXTERNAL AWS_CLOUDHSM EXTERNAL_KEY_STORE")) ?? "AWS_KMS"
-                isForeign =
+                needsUnsupportedFeature =
                     members.flag("MultiRegion") || origin != "AWS_KMS" || members.isPresent("CustomKeyStoreId") || members.isPresent("XksKeyId")
             }
         }
 
         static func subject(of input: Input, _ call: Call) -> AnyResource {
-            AnyResource(use: KeyUse(facts: [KeyPolicy.bypassFact: .flag(input.skipsLockoutCheck)], tags: input.tags))
+            AnyResource(use: KeyUse(conditionValues: [KeyPolicy.bypassConditionKey: .flag(input.skipsLockoutCheck)], tags: input.tags))
         }
 
         static func perform(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
             if input.tags?.isEmpty == false { try call.authorize(Action("kms:TagResource"), on: subject(of: input, call)) }
-            try checkSort(input)
+            try checkKeyType(input)
             let (basis, inventory) = (try call.services.authorizer.rights(of: call).basis, call.services.keys.inventory)
-            // The default key is one of those counted.
+            // The count includes the default keys.
             guard try inventory.keyCount(basis) <= keysPerAccountMax else {
                 throw APIError(.limitExceeded, "An account can have \(keysPerAccountMax) keys, those that are pending deletion included.")
             }
-            var record = KeyRecord(id: .random(in: call.account), createdAt: call.now, policy: try KeyPolicy.stored(input.policy, call))
+            var record = KeyRecord(id: .random(in: call.account), createdAt: call.now, policy: try KeyPolicy.storedForm(input.policy, call))
             record.description = input.description ?? ""
             record.tags = try KeyTagInput.adding(input.tags ?? [], to: [])
             let key = try LoadedKey(record, basis: basis, in: inventory)
             if input.policy != nil, !input.skipsLockoutCheck { try KeyPolicy.checkLockout(of: key, call) }
-            return try call.propose(try call.store.ask { try key.record.withNewMaterial($0.keyring) }, of: key).map { _ in
+            return try call.propose(try call.store.runQuery { try key.record.withNewMaterial($0.keyring) }, of: key).map { _ in
                 call.record(key: .key(key.id))
                 return key.metadata
             }
         }
 
-        private static func checkSort(_ input: Input) throws(APIError) {
-            guard !input.isForeign else { throw .unsupportedByKMS("multi-Region keys, imported key material or custom key stores") }
+        private static func checkKeyType(_ input: Input) throws(APIError) {
+            guard !input.needsUnsupportedFeature else { throw .unsupportedByKMS("multi-Region keys, imported key material or custom key stores") }
             switch (input.spec == KMSShapes.symmetric, input.usage) {
             case (true, nil), (true, "ENCRYPT_DECRYPT"?): break
             case (true, let usage?): throw APIError(.validation, "KeyUsage \(usage) is not compatible with KeySpec \(input.spec)")
@@ -70,7 +70,7 @@ extension KMS {
     enum DescribeKey: KMSQuery {
         typealias Input = KeyInput
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try NamedKey(input.keyID, takesAlias: true, call) }
+        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try NamedKey(input.keyID, allowsAlias: true, call) }
 
         static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput { key.metadata }
     }
@@ -81,9 +81,9 @@ extension KMS {
         static func subject(of input: Input, _ call: Call) -> AnyResource { AnyResource() }
 
         static func answer(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> PlainOutput {
-            let window = try input.window(of: "", usually: 100, call)
-            let ids = try call.store.ask { try $0.keyUUIDs(of: call.account, after: window.after, limit: window.limit) }
-            return try input.page("Keys", ids, of: "", usually: 100, call, place: \.self) { json, id in
+            let window = try input.window(of: "", defaultLimit: 100, call)
+            let ids = try call.store.runQuery { try $0.keyUUIDs(of: call.account, after: window.after, limit: window.limit) }
+            return try input.page("Keys", ids, of: "", defaultLimit: 100, call, sortKey: \.self) { json, id in
                 json.member("KeyId", id)
                 json.member("KeyArn", call.services.scope.kmsARN(account: call.account, "key/" + id))
             }
@@ -104,15 +104,15 @@ extension KMS {
         static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try NamedKey(input.keyID, call) }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-            try key.requireKept()
+            try key.requireNotPendingDeletion()
             return try call.edit(key) { $0.description = input.description }
         }
     }
 }
 
 extension LoadedKey {
-    /// The answer of operations that only name the key.
-    var named: PlainOutput { PlainOutput { [arn] in $0.member("KeyId", arn) } }
+    /// A response that contains only `KeyId`.
+    var keyIDOutput: PlainOutput { PlainOutput { [arn] in $0.member("KeyId", arn) } }
 
     fileprivate var metadata: PlainOutput { PlainOutput { json in json.object("KeyMetadata") { self.writeMetadata(to: &$0) } } }
 
@@ -131,7 +131,7 @@ extension LoadedKey {
             json.member("DeletionDate", date)
         }
         json.member("CurrentKeyMaterialId", record.newest.materialID)
-        json.member("KeyManager", id.isManaged ? "AWS" : "CUSTOMER")
+        json.member("KeyManager", id.isAWSManaged ? "AWS" : "CUSTOMER")
         json.member("KeySpec", KMSShapes.symmetric)
         json.member("CustomerMasterKeySpec", KMSShapes.symmetric)
         json.member("KeyUsage", "ENCRYPT_DECRYPT")

@@ -3,9 +3,9 @@ internal import Crypto
 internal import Identities
 internal import State
 
-/// By which two regions find out whether a row of an account differs, without sending it.
+/// The key and hash of one row of an account. Lets two regions compare the row without sending it.
 struct RowDigest: Equatable {
-    /// So many go into one answer.
+    /// Maximum number of digests in one response.
     static let pageMax = 2_000
 
     var key: [UInt8]
@@ -13,7 +13,8 @@ struct RowDigest: Equatable {
 }
 
 extension RowDigest {
-    /// The id of an access key stands for its secret, which never changes.
+    /// Hashes the row without the secrets of its access keys. A secret never changes, so the key ID is enough to
+    /// identify it.
     init(key: [UInt8], content: [UInt8]) throws {
         let shared = try SharedRow.replacingSecrets(key: key, content: content) { _, _ in [] }
         self.init(key: key, digest: SHA256.hash(shared.span.bytes))
@@ -21,7 +22,7 @@ extension RowDigest {
 }
 
 extension [RowDigest] {
-    /// Of the shared rows of an account, in the order of their keys.
+    /// Computes the digests of an account's shared rows, in key order.
     init(of account: AccountID, in store: StateStore, after key: [UInt8] = [], max: Int = .max) throws {
         let rows = try store.identities(of: account, after: 0)?.changed ?? []
         self = try rows.filter { ChangeIdentities.isShared($0.key) && key.lexicographicallyPrecedes($0.key) }.prefix(max).map {
@@ -29,7 +30,7 @@ extension [RowDigest] {
         }
     }
 
-    /// One for all of them.
+    /// A single hash over all row digests.
     var digest: Digest {
         var bytes: [UInt8] = []
         bytes.write(self)
@@ -37,15 +38,16 @@ extension [RowDigest] {
     }
 }
 
-/// What a region has of an account that follows.
+/// A follower region's summary of one replicated account.
 struct AccountSummary: Equatable {
-    /// So many go into the answer, each with so many keys. What is not named is compared row by row, or sent again.
+    /// Maximum accounts per response, and maximum root keys per account. Omitted accounts are compared row by row;
+    /// omitted keys are sent again.
     static let countMax = 2_000
     static let rootKeysMax = 12
 
     var account: AccountID
     var digest: Digest
-    /// Whether each is active, by id.
+    /// Maps each root key ID to whether the key is active.
     var rootKeys: [String: Bool]
 }
 
@@ -74,7 +76,7 @@ extension ByteWriter {
 extension ByteReader {
     mutating func rowDigests() throws(DecodingFailure) -> [RowDigest] {
         try list(max: RowDigest.pageMax) { reader throws(DecodingFailure) in
-            RowDigest(key: try reader.field(max: Limits.identityKeyBytesMax), digest: try reader.digest())
+            RowDigest(key: try reader.field(max: StateLimits.identityKeyBytesMax), digest: try reader.digest())
         }
     }
 

@@ -5,131 +5,135 @@ internal import NIOCore
 internal import Secrets
 internal import State
 
-/// Brings a region's accounts to where they are here, question by question, in one session. What is sent does not hang on this cluster's
-/// state: each session begins by comparing digests, so it is the same after a cut, a restore or a promotion.
+/// Replicates the shared accounts to one follower region, one request at a time, for the length of one session.
+///
+/// Each session starts by comparing digests instead of relying on a stored record of what was sent. The same logic
+/// therefore works after a network partition, a restore or a promotion.
 struct AccountsOutbox: Sendable {
-    /// How long the region hears nothing at most.
-    private static let silenceMax = Duration.seconds(1)
+    /// Maximum idle time before a heartbeat or a new announcement is sent.
+    private static let heartbeatInterval = Duration.seconds(1)
 
-    private let cluster: HomeCluster
+    private let cluster: LocalClusterContext
     private let region: String
-    private var announced: AccountsHome?
-    /// Nil if the region does not follow.
-    private var theirs: [AccountID: DistantAccount]?
-    /// Contested there. They wait for the next session.
-    private var skipped: Set<AccountID> = []
-    /// Those still to be looked at in this round, each with its root keys.
-    private var round: ArraySlice<(account: AccountID, rootKeys: [StoredAccessKey])> = []
-    /// `Applier.accountIndex` when it began.
+    private var announcedHome: AccountsHome?
+    /// The remote region's accounts; nil if that region does not follow this one.
+    private var remoteAccounts: [AccountID: RemoteAccount]?
+    /// Accounts that are contested in the remote region. They are skipped until the next session.
+    private var contestedAccounts: Set<AccountID> = []
+    /// The accounts still to compare in this round, each with its root keys.
+    private var remainingAccounts: ArraySlice<(account: AccountID, rootKeys: [StoredAccessKey])> = []
+    /// `Applier.accountIndex` at the start of the round.
     private var roundIndex: UInt64?
-    /// What waited when it began. At its end the region has that.
-    private var waiting: [WaitingAccount] = []
-    private var askedAt = ContinuousClock.now
-    private var awaited: Answer?
+    /// The changes that were pending at the start of the round. They are confirmed when the round ends.
+    private var pendingAccounts: [PendingAccount] = []
+    private var lastRequestAt = ContinuousClock.now
+    private var expectedResponse: ExpectedResponse?
 
-    private enum Answer {
+    private enum ExpectedResponse {
         case nothing, summaries
         case page(AccountID)
         case result(AccountID, isLast: Bool)
     }
 
-    init(to region: String, of cluster: HomeCluster) {
+    init(to region: String, of cluster: LocalClusterContext) {
         self.cluster = cluster
         self.region = region
     }
 
-    var awaitsAnswer: Bool { awaited != nil }
-    /// Whether the region follows, and has not heard of the last change.
-    var isBehind: Bool { theirs != nil && roundIndex != cluster.secrets.applier.accountIndex }
+    var isAwaitingResponse: Bool { expectedResponse != nil }
+    /// Whether the remote region follows this one and has not received the latest account change.
+    var isBehind: Bool { remoteAccounts != nil && roundIndex != cluster.state.applier.accountIndex }
 
-    /// - Parameter mayBegin: Whether another round may begin. Secrets have their turn between two.
-    /// - Returns: Nil when nothing is left to ask.
-    mutating func next(mayBegin: Bool) async throws -> AccountsQuestion? {
-        guard let question = try await question(mayBegin: mayBegin) else { return nil }
-        askedAt = .now
-        awaited =
-            switch question {
+    /// Returns the next request, or nil if there is nothing to send.
+    ///
+    /// - Parameter canStartRound: Whether a new round may start. Secrets are replicated between two rounds.
+    mutating func next(canStartRound: Bool) async throws -> AccountsRequest? {
+        guard let request = try await makeRequest(canStartRound: canStartRound) else { return nil }
+        lastRequestAt = .now
+        expectedResponse =
+            switch request {
             case .check: .nothing
             case .announce: .summaries
             case .list(let account, _): .page(account)
             case .store(let account, let part): .result(account, isLast: part.isLast)
             }
-        return question
+        return request
     }
 
-    private mutating func question(mayBegin: Bool) async throws -> AccountsQuestion? {
+    private mutating func makeRequest(canStartRound: Bool) async throws -> AccountsRequest? {
         let store = cluster.store
         guard let home = try store.accountsHome(), home.region == store.scope.region, home.followers.contains(region),
             try store.region(region)?.isPaused == false
         else { return nil }
-        let isDue = mayBegin && ContinuousClock.now - askedAt > Self.silenceMax
-        if home != announced || theirs == nil && isDue {
+        let isDue = canStartRound && ContinuousClock.now - lastRequestAt > Self.heartbeatInterval
+        if home != announcedHome || remoteAccounts == nil && isDue {
             self = AccountsOutbox(to: region, of: cluster)
-            announced = home
+            announcedHome = home
             return .announce(home)
         }
-        guard theirs != nil else {
-            // Nothing waits for a region that does not follow.
-            try await confirm(try store.waitingAccounts(for: region))
+        guard remoteAccounts != nil else {
+            // A region that does not follow has no pending changes, so clear them.
+            try await confirm(try store.pendingAccounts(for: region))
             return nil
         }
-        if round.isEmpty { try await endRound() }
-        if round.isEmpty, mayBegin || roundIndex == nil { try await beginRound() }
-        while let (account, rootKeys) = round.first {
+        if remainingAccounts.isEmpty { try await endRound() }
+        if remainingAccounts.isEmpty, canStartRound || roundIndex == nil { try await beginRound() }
+        while let (account, rootKeys) = remainingAccounts.first {
             do {
-                if let question = try theirs?[account, default: DistantAccount(account)].next(in: store, rootKeys: rootKeys) { return question }
+                if let request = try remoteAccounts?[account, default: RemoteAccount(account)].next(in: store, rootKeys: rootKeys) { return request }
             } catch {
-                // The next round compares it anew.
-                theirs?[account] = nil
-                waiting.removeAll { $0.account == account }
-                cluster.logger.error("an account cannot be read for another region", metadata: ["account": "\(account)", "error": "\(error)"])
+                // Forget the account's remote state, so that the next round compares it again.
+                remoteAccounts?[account] = nil
+                pendingAccounts.removeAll { $0.account == account }
+                cluster.logger.error("cannot read an account for replication to another region", metadata: ["account": "\(account)", "error": "\(error)"])
             }
-            round.removeFirst()
+            remainingAccounts.removeFirst()
         }
         return isDue ? .check : nil
     }
 
     private mutating func beginRound() async throws {
-        let index = cluster.secrets.applier.accountIndex
+        let index = cluster.state.applier.accountIndex
         guard index != roundIndex else { return }
         await cluster.handle.waitUntilVisible()
-        // The index rises a moment before its change counts as applied. Then there is another round.
+        // `accountIndex` rises just before its change is committed. Taking the minimum triggers another round in that
+        // case.
         roundIndex = min(index, try cluster.store.committedIndex())
-        waiting = try cluster.store.waitingAccounts(for: region)
+        pendingAccounts = try cluster.store.pendingAccounts(for: region)
         let keys = Dictionary(grouping: try cluster.store.accessKeys(), by: \.account)
-        round = ArraySlice(try cluster.store.accounts().filter { !skipped.contains($0) }.map { ($0, keys[$0] ?? []) })
+        remainingAccounts = ArraySlice(try cluster.store.accounts().filter { !contestedAccounts.contains($0) }.map { ($0, keys[$0] ?? []) })
     }
 
     private mutating func endRound() async throws {
-        try await confirm(waiting)
-        waiting = []
+        try await confirm(pendingAccounts)
+        pendingAccounts = []
     }
 
-    private func confirm(_ accounts: [WaitingAccount]) async throws {
-        for start in stride(from: 0, to: accounts.count, by: Limits.deliveriesPerBatchMax) {
-            let part = Array(accounts[start...].prefix(Limits.deliveriesPerBatchMax))
+    private func confirm(_ accounts: [PendingAccount]) async throws {
+        for start in stride(from: 0, to: accounts.count, by: StateLimits.deliveriesPerBatchMax) {
+            let part = Array(accounts[start...].prefix(StateLimits.deliveriesPerBatchMax))
             if let refusal = RegionRefusal(try await cluster.change(.settleAccounts(region: region, part))) { throw refusal }
         }
     }
 
-    /// Takes the answer to the last question.
-    mutating func settle(_ answer: ByteBuffer) throws(DecodingFailure) {
+    /// Processes the response to the last request.
+    mutating func handleResponse(_ answer: ByteBuffer) throws(DecodingFailure) {
         try ByteReader.decode(answer.readableBytesSpan) { reader throws(DecodingFailure) in
-            switch awaited.take() {
+            switch expectedResponse.take() {
             case nil, .nothing?: break
             case .summaries?:
-                let accounts = try reader.accountSummaries()?.map { ($0.account, DistantAccount($0.account, $0)) }
-                theirs = accounts.map { Dictionary($0) { first, _ in first } }
+                let accounts = try reader.accountSummaries()?.map { ($0.account, RemoteAccount($0.account, $0)) }
+                remoteAccounts = accounts.map { Dictionary($0) { first, _ in first } }
             case .page(let account)?:
                 let page = try reader.rowDigests()
-                try theirs?[account]?.note(page: page)
+                try remoteAccounts?[account]?.add(page: page)
             case .result(let account, let isLast)?:
                 let follows = try reader.flag()
-                if isLast || !follows { round.removeFirst() }
+                if isLast || !follows { remainingAccounts.removeFirst() }
                 guard !follows else { break }
-                skipped.insert(account)
-                theirs?[account] = nil
-                cluster.logger.warning("a region keeps its own identities of an account", metadata: ["region": "\(region)", "account": "\(account)"])
+                contestedAccounts.insert(account)
+                remoteAccounts?[account] = nil
+                cluster.logger.warning("account is not replicated: the region has its own identities for it", metadata: ["region": "\(region)", "account": "\(account)"])
             }
         }
     }

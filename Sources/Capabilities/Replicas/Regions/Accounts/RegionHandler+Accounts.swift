@@ -2,44 +2,44 @@ internal import Logging
 internal import Secrets
 package import State
 
-/// What operators do with accounts that regions share.
+/// Operator commands for accounts that are shared between regions.
 extension RegionHandler {
     package struct SharedAccounts: Sendable {
-        /// Nil if this region shares none.
+        /// Nil if this region does not share accounts.
         package var home: AccountsHome?
-        /// All that are here.
-        package var accounts: [(account: AccountID, tie: AccountTie?)]
+        /// All accounts of this region. `tie` is the account's sync state, or nil if only this region has the account.
+        package var accounts: [(account: AccountID, tie: AccountSyncState?)]
     }
 
     package func accounts() async throws -> SharedAccounts {
-        try await home.handle.catchUp()
-        let store = home.store
-        let (known, ties) = (try store.accountsHome(), Dictionary(uniqueKeysWithValues: try store.accountTies().map { ($0.account, $0.tie) }))
+        try await localCluster.handle.catchUp()
+        let store = localCluster.store
+        let (known, ties) = (try store.accountsHome(), Dictionary(uniqueKeysWithValues: try store.accountSyncStates().map { ($0.account, $0.tie) }))
         return SharedAccounts(home: known, accounts: try store.accounts().map { ($0, ties[$0]) })
     }
 
     package func shareAccounts(with region: String) async throws {
         try checkName(region)
         try await checkPolicies(areKnownTo: region)
-        try check(try await home.change(.accounts(.share(with: region))), "the accounts are not shared")
-        home.logger.notice("an operator shares the accounts with a region", metadata: ["region": "\(region)"])
+        try check(try await localCluster.change(.accounts(.share(with: region))), "the accounts are not shared")
+        localCluster.logger.notice("an operator shares the accounts with a region", metadata: ["region": "\(region)"])
     }
 
     package func followAccounts(of region: String) async throws {
         try checkName(region)
-        try check(try await home.change(.accounts(.follow(region))), "the accounts do not follow region '\(region)'")
-        home.logger.notice("an operator has the accounts follow a region", metadata: ["region": "\(region)"])
+        try check(try await localCluster.change(.accounts(.follow(region))), "the accounts do not follow region '\(region)'")
+        localCluster.logger.notice("an operator set the accounts to follow a region", metadata: ["region": "\(region)"])
     }
 
-    /// Gives up the users, roles and policies that an account has here, for those of the home region.
+    /// Discards the account's local users, roles and policies in favour of the home region's.
     package func replaceAccount(_ number: String) async throws {
-        guard let account = AccountID(number) else { throw PairingFailure(description: "that is not the number of an account: give 12 digits") }
-        try check(try await home.change(.accounts(.replace), in: account), "the account \(account) stays as it is")
-        home.logger.notice("an operator has an account replaced by that of the home region", metadata: ["account": "\(account)"])
+        guard let account = AccountID(number) else { throw RegionAdminFailure(description: "invalid account number: expected 12 digits") }
+        try check(try await localCluster.change(.accounts(.replace), in: account), "the account \(account) stays as it is")
+        localCluster.logger.notice("an operator replaced an account with the home region's copy", metadata: ["account": "\(account)"])
     }
 
     package func leaveAccounts() async throws {
-        try check(try await home.change(.accounts(.leave)), "the accounts stay as they are")
-        home.logger.notice("an operator makes the accounts this region's own")
+        try check(try await localCluster.change(.accounts(.leave)), "the accounts stay as they are")
+        localCluster.logger.notice("an operator stopped sharing accounts with other regions")
     }
 }

@@ -4,16 +4,16 @@ internal import NIOCore
 internal import NIOPosix
 internal import TLS
 
-/// A connection that this node made to a node of another region. From any thread; one question at a time.
+/// An outbound connection to a node of another region. Thread-safe; carries one request at a time.
 final class RegionLink: Sendable {
     private static let connectTimeout = TimeAmount.seconds(3)
 
-    /// What the other side has shown.
+    /// The certificate that the peer presented.
     let certificate: Certificate
     private let channel: any Channel
-    private let handler: NIOLoopBound<CallingHandler>
+    private let handler: NIOLoopBound<RegionClientHandler>
 
-    private init(_ channel: any Channel, _ handler: NIOLoopBound<CallingHandler>, _ certificate: Certificate) {
+    private init(_ channel: any Channel, _ handler: NIOLoopBound<RegionClientHandler>, _ certificate: Certificate) {
         self.channel = channel
         self.handler = handler
         self.certificate = certificate
@@ -24,43 +24,46 @@ final class RegionLink: Sendable {
     /// False once either side has closed the connection.
     var isOpen: Bool { channel.isActive }
 
-    /// Connects, and returns once the other side has proved to be what `context` wants.
+    /// Connects, and returns once the TLS handshake has verified the peer.
     ///
-    /// - Parameter makeSession: The TLS session for the connection.
+    /// - Parameter makeSession: Creates the TLS session, which determines the peers that are accepted.
     static func open(
         to address: NodeAddress, frameBytesMax: Int, on group: any EventLoopGroup, makeSession: @escaping @Sendable () throws(TLSError) -> TLSSession
     ) async throws(RegionLinkFailure) -> RegionLink {
         let eventLoop = group.next()
-        let secured = eventLoop.makePromise(of: Certificate.self)
+        let handshakePromise = eventLoop.makePromise(of: Certificate.self)
         let bootstrap = ClientBootstrap(group: eventLoop).connectTimeout(connectTimeout).channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .channelOption(.socketOption(.so_keepalive), value: 1)
-        let made: (any Channel, NIOLoopBound<CallingHandler>)
+        let connection: (any Channel, NIOLoopBound<RegionClientHandler>)
         do {
-            // A name may have several addresses: the handlers are for the connection that is made. They are there in the same turn of the loop.
-            made = try await bootstrap.connect(host: address.host, port: Int(address.port)).flatMapThrowing { channel in
-                let handler = CallingHandler(frameBytesMax: frameBytesMax, secured: secured)
-                // Ours first, so that it hears whatever becomes of the handshake that begins with the second.
+            // A host name may resolve to several addresses, so handlers are added only to the channel that connects, in
+            // the same event loop tick.
+            connection = try await bootstrap.connect(host: address.host, port: Int(address.port)).flatMapThrowing { channel in
+                let handler = RegionClientHandler(frameBytesMax: frameBytesMax, handshakePromise: handshakePromise)
+                // Add this handler first so that it sees every event of the handshake, which starts when the
+                // `TLSHandler` is added.
                 try channel.pipeline.syncOperations.addHandler(handler)
                 try channel.pipeline.syncOperations.addHandler(TLSHandler(session: try makeSession()), position: .first)
                 return (channel, NIOLoopBound(handler, eventLoop: eventLoop))
             }.get()
         } catch {
-            secured.fail(RegionLinkFailure.unreachable)
+            handshakePromise.fail(RegionLinkFailure.unreachable)
             throw .unreachable
         }
         do {
-            return RegionLink(made.0, made.1, try await secured.futureResult.get())
+            return RegionLink(connection.0, connection.1, try await handshakePromise.futureResult.get())
         } catch {
             throw error as? RegionLinkFailure ?? .closed
         }
     }
 
-    /// Asks, and returns the answer, whose body is the caller's to wipe. Ends the connection when the task is cancelled.
-    func ask(_ question: RegionFrame, within timeout: TimeAmount) async throws(RegionLinkFailure) -> RegionFrame {
+    /// Sends a request and returns the response. The caller must wipe the response body. Cancelling the task closes the
+    /// connection.
+    func send(_ request: RegionFrame, within timeout: TimeAmount) async throws(RegionLinkFailure) -> RegionFrame {
         do {
             return try await withTaskCancellationHandler {
                 try await channel.eventLoop.flatSubmit { [handler, eventLoop = channel.eventLoop] in
-                    handler.value.ask(question, within: timeout, on: eventLoop)
+                    handler.value.send(request, within: timeout, on: eventLoop)
                 }.get()
             } onCancel: {
                 channel.close(promise: nil)

@@ -1,17 +1,19 @@
 internal import PeerLinks
 internal import TLS
 
-/// Why another region was not reached, or did not answer: the end of a sentence that begins with its address or name.
+/// Why another region could not be reached or did not respond. The description completes a sentence that starts with
+/// the region's address or name.
 package enum RegionLinkFailure: Error, Hashable, Sendable, CustomStringConvertible {
     case unreachable
-    /// What listens there is no node of ours, or one of a release without regions.
+    /// The listener is not a Conclave node, or runs a release that does not support regions.
     case notANode
-    /// Its certificate is of another cluster than the one that was paired, or than the token's.
+    /// The peer's certificate belongs to a cluster other than the paired one or the one named in the token.
     case wrongCluster
-    case clock
-    /// It does not know this cluster, or no longer.
+    /// A certificate has expired or is not yet valid, which suggests clock skew.
+    case clockSkew
+    /// The peer is not, or is no longer, paired with this cluster.
     case notPaired
-    /// The connection ended before the answer came. The question may have been acted on.
+    /// The connection closed before the response arrived. The request may have been executed.
     case closed
     case timedOut
     case malformed
@@ -19,9 +21,9 @@ package enum RegionLinkFailure: Error, Hashable, Sendable, CustomStringConvertib
     package var description: String {
         switch self {
         case .unreachable: "cannot be reached"
-        case .notANode: "is no node of a cluster that can be paired"
+        case .notANode: "is not a node of a cluster that can be paired"
         case .wrongCluster: "belongs to another cluster"
-        case .clock: "has a certificate that is not valid at this node's time; set the clocks of both"
+        case .clockSkew: "has a certificate that is not valid at this node's time; set the clocks of both"
         case .notPaired: "does not know this cluster, or no longer; pair the two again"
         case .closed: "ended the connection before it answered"
         case .timedOut: "did not answer in time"
@@ -29,22 +31,24 @@ package enum RegionLinkFailure: Error, Hashable, Sendable, CustomStringConvertib
         }
     }
 
-    /// - Parameter isSecured: Whether the handshake was over on this side. The other side may still refuse our certificate.
-    init(_ error: any Error, isSecured: Bool) {
+    /// - Parameter isHandshakeComplete: Whether the TLS handshake had completed on this side. The peer may still reject
+    ///   this node's certificate.
+    init(_ error: any Error, isHandshakeComplete: Bool) {
         guard let error = error as? TLSError, !error.isFromSealedNode else {
-            self = isSecured ? .closed : .unreachable
+            self = isHandshakeComplete ? .closed : .unreachable
             return
         }
-        // Alerts of RFC 8446 section 6: 42 to 48 refuse a certificate, 116 misses one, 120 knows no such protocol.
+        // TLS alerts (RFC 8446 section 6): 42 to 48 reject a certificate, 116 is certificate_required, 120 is
+        // no_application_protocol.
         switch (error.code, error.alertReceived) {
-        case (_, 45?): self = .clock
+        case (_, 45?): self = .clockSkew
         case (_, (42...48)?), (_, 116?): self = .notPaired
         case (_, 120?): self = .notANode
-        // OpenSSL's numbers: 9 not yet valid, 10 expired.
-        case (.peerCertificateRejected(verifyResult: 9), _), (.peerCertificateRejected(verifyResult: 10), _): self = .clock
+        // OpenSSL verification results: 9 is not yet valid, 10 is expired.
+        case (.peerCertificateRejected(verifyResult: 9), _), (.peerCertificateRejected(verifyResult: 10), _): self = .clockSkew
         case (.peerCertificateRejected, _): self = .wrongCluster
         case (.handshakeTimedOut, _): self = .timedOut
-        default: self = isSecured ? .closed : .notANode
+        default: self = isHandshakeComplete ? .closed : .notANode
         }
     }
 }

@@ -6,47 +6,47 @@ package import State
 internal import Synchronization
 package import TLS
 
-/// Where other regions come in: what the listener of the links between nodes serves for them. From any thread.
+/// Accepts connections from other regions on the listener for peer links. Thread-safe.
 ///
-/// Made before the node starts; nobody is served before ``open(_:)``.
+/// Created before the node starts. Connections are refused until ``open(_:)`` is called.
 package final class RegionListener: Sendable {
-    private static let pairingPatience = TimeAmount.seconds(10)
+    private static let pairingTimeout = TimeAmount.seconds(10)
 
     private let store: StateStore
-    private let home = Mutex<HomeCluster?>(nil)
+    private let localCluster = Mutex<LocalClusterContext?>(nil)
     private let throttle = JoinThrottle()
 
     private let group: any EventLoopGroup
 
-    /// - Parameter group: Loops for the connections that this node makes.
+    /// - Parameter group: Event loops for outbound connections.
     package init(store: StateStore, group: any EventLoopGroup) {
         self.store = store
         self.group = group
     }
 
-    /// For operators; nil before the node serves.
-    var handler: RegionHandler? { home.withLock { $0 }.map { RegionHandler($0, group: group) } }
+    /// Handles operator commands; nil until the node is serving.
+    var handler: RegionHandler? { localCluster.withLock { $0 }.map { RegionHandler($0, group: group) } }
 
-    /// The node serves from now on.
-    package func open(_ home: HomeCluster) { self.home.withLock { $0 = home } }
+    /// Starts serving other regions.
+    package func open(_ localCluster: LocalClusterContext) { self.localCluster.withLock { $0 = localCluster } }
 
-    /// Whose certificates count for links: those of the regions that are paired at that moment.
-    package var guests: GuestProtocol {
-        GuestProtocol(name: RegionProtocol.link) { [store] in
+    /// The link protocol and the CAs trusted for it: those of the regions that are paired at the time of the handshake.
+    package var linkProtocol: ExternalPeerProtocol {
+        ExternalPeerProtocol(name: RegionProtocol.link) { [store] in
             (try? store.regions())?.flatMap(\.region.authorities) ?? []
         }
     }
 
-    /// By the names of ALPN; each gets a channel whose TLS is done.
-    package var protocols: [String: @Sendable (any Channel) -> EventLoopFuture<Void>] {
+    /// Channel initializers by ALPN name. Each receives a channel whose TLS handshake is complete.
+    package var channelInitializers: [String: @Sendable (any Channel) -> EventLoopFuture<Void>] {
         [
             RegionProtocol.pairing: { [self] channel in
                 serve(channel) { home, session in
-                    // TLS has shown a certificate, or there would be no connection.
+                    // A completed handshake implies that this node presented a certificate.
                     guard let listenerKey = session.ownCertificate?.publicKeySHA256 else { throw RegionLinkFailure.closed }
-                    let service = PairingService(home: home, throttle: throttle)
+                    let service = PairingService(localCluster: home, throttle: throttle)
                     let source = channel.remoteAddress?.ipAddress ?? "unknown"
-                    return AnsweringHandler(frameBytesMax: PairingService.frameBytesMax, patience: Self.pairingPatience) {
+                    return RegionServerHandler(frameBytesMax: PairingService.frameBytesMax, idleTimeout: Self.pairingTimeout) {
                         await service.answer($0, listenerKey: listenerKey, source: source)
                     }
                 }
@@ -54,16 +54,16 @@ package final class RegionListener: Sendable {
             RegionProtocol.link: { [self] channel in
                 serve(channel) { home, session in
                     guard let certificate = session.peerCertificate else { throw RegionLinkFailure.closed }
-                    let guest = RegionGuest(certificate, of: home)
-                    return AnsweringHandler(frameBytesMax: RegionGuest.frameBytesMax, patience: RegionGuest.patience) { await guest.answer($0) }
+                    let connection = InboundRegionConnection(certificate, of: home)
+                    return RegionServerHandler(frameBytesMax: InboundRegionConnection.frameBytesMax, idleTimeout: InboundRegionConnection.idleTimeout) { await connection.answer($0) }
                 }
             },
         ]
     }
 
-    private func serve(_ channel: any Channel, _ make: (HomeCluster, TLSSession) throws -> AnsweringHandler) -> EventLoopFuture<Void> {
+    private func serve(_ channel: any Channel, _ make: (LocalClusterContext, TLSSession) throws -> RegionServerHandler) -> EventLoopFuture<Void> {
         channel.eventLoop.makeCompletedFuture {
-            guard let home = home.withLock({ $0 }) else { throw RegionLinkFailure.closed }
+            guard let home = localCluster.withLock({ $0 }) else { throw RegionLinkFailure.closed }
             let pipeline = channel.pipeline.syncOperations
             try pipeline.addHandler(try make(home, try pipeline.handler(type: TLSHandler.self).session))
         }

@@ -7,12 +7,12 @@ internal import PeerLinks
 internal import Raft
 internal import State
 
-/// The listener's side of a pairing: takes the region of a caller that knows a token. Safe from any thread.
+/// The server side of the pairing protocol: pairs with a caller that proves it knows a token. Thread-safe.
 struct PairingService: Sendable {
-    /// Longest question and answer, in bytes.
+    /// Maximum size of a request or response, in bytes.
     static let frameBytesMax = 1 << 16
 
-    let home: HomeCluster
+    let localCluster: LocalClusterContext
     let throttle: JoinThrottle
 
     /// - Parameters:
@@ -24,42 +24,42 @@ struct PairingService: Sendable {
             guard throttle.admits(source, now: .now()) else { throw .tooManyAttempts }
             return try await pair(frame.body, listenerKey)
         } catch {
-            home.logger.warning("a region was not paired", metadata: ["source": "\(source)", "reason": "\(error)"])
+            localCluster.logger.warning("a region was not paired", metadata: ["source": "\(source)", "reason": "\(error)"])
             if error == .tokenUnknown { throttle.noteFailure(source, now: .now()) }
             return error.frame
         }
     }
 
     private func pair(_ body: ByteBuffer, _ listenerKey: Digest) async throws(RegionRefusal) -> RegionFrame {
-        let message: ProvenMessage
-        let question: PairingQuestion
+        let message: PairingMessage
+        let request: PairingRequest
         do throws(DecodingFailure) {
-            message = try ProvenMessage(decoding: body, isQuestion: true)
-            question = try PairingQuestion(decoding: message.content)
+            message = try PairingMessage(decoding: body, isRequest: true)
+            request = try PairingRequest(decoding: message.content)
         } catch { throw .malformed }
-        let proof = PairingProof(token: try await token(named: message.tokenName))
+        let proof = PairingProof(token: try await token(named: message.tokenID))
         guard proof.proof(of: message.content, to: listenerKey) == message.proof else { throw .tokenUnknown }
-        guard let own = try? home.card() else { throw .unavailable }
-        let caller = question.caller
-        guard caller.isSound else { throw .malformed }
-        guard question.region == own.name else { throw .otherRegion }
-        guard caller.name != own.name, caller.clusterID != own.clusterID else { throw .sameRegion }
+        guard let local = try? localCluster.regionInfo() else { throw .unavailable }
+        let caller = request.caller
+        guard caller.isValid else { throw .malformed }
+        guard request.region == local.name else { throw .wrongRegion }
+        guard caller.name != local.name, caller.clusterID != local.clusterID else { throw .sameRegion }
         let outcome: Outcome
-        do { outcome = try await home.change(.pair(caller, token: proof.token)) } catch { throw RegionRefusal(error) }
+        do { outcome = try await localCluster.change(.pair(caller, token: proof.token)) } catch { throw RegionRefusal(error) }
         if let refusal = RegionRefusal(outcome) { throw refusal }
-        home.logger.notice("paired with a region", metadata: ["region": "\(caller.name)", "cluster": "\(caller.clusterID)"])
+        localCluster.logger.notice("paired with a region", metadata: ["region": "\(caller.name)", "cluster": "\(caller.clusterID)"])
         var content: [UInt8] = []
-        content.write(card: own)
-        let answer = ProvenMessage(proof: proof.proof(of: content, toQuestion: message.proof), content: content)
+        content.write(regionInfo: local)
+        let answer = PairingMessage(proof: proof.proof(of: content, forRequestProof: message.proof), content: content)
         return RegionFrame(kind: .paired, body: answer.encode())
     }
 
     private func token(named name: Digest?) async throws(RegionRefusal) -> Digest {
         do {
-            for isBehind in [true, false] {
-                if let token = try home.store.regionTokenKeys().first(where: { PairingProof(token: $0).tokenName == name }) { return token }
-                // It may have been made a moment ago, through another node.
-                if isBehind { try await home.handle.catchUp() }
+            for isFirstAttempt in [true, false] {
+                if let token = try localCluster.store.regionTokenKeys().first(where: { PairingProof(token: $0).tokenID == name }) { return token }
+                // The token may have just been created through another node.
+                if isFirstAttempt { try await localCluster.handle.catchUp() }
             }
         } catch { throw .unavailable }
         throw .tokenUnknown
@@ -67,8 +67,8 @@ struct PairingService: Sendable {
 }
 
 extension Region {
-    /// Whether a cluster may say this of itself.
-    var isSound: Bool {
-        PeerIdentity(cluster: clusterID, node: NodeID(1)) != nil && Self.isName(name) && !authorities.isEmpty
+    /// Whether this is a well-formed description of a cluster: valid cluster ID, region name and CA bundle.
+    var isValid: Bool {
+        PeerIdentity(cluster: clusterID, node: NodeID(1)) != nil && Self.isValidName(name) && !authorities.isEmpty
     }
 }

@@ -1,19 +1,20 @@
 import ClusterIdentity
 package import Crypto
 
-/// What an operator carries from one region's cluster to another's, so that the two can be paired: a secret that is good for one pairing, and the hash
-/// of the cluster's authority, by which the other knows whom it talks to. Good for nothing else; a ``JoinToken`` is not good for this.
+/// The token that an operator carries from one region to another to pair them. It holds a single-use secret and the
+/// hash of the issuing cluster's CA certificate, with which the other cluster authenticates the issuer. It is valid
+/// only for pairing, and a ``JoinToken`` cannot replace it.
 ///
-/// In text: `conclave-region-v1.` and 64 bytes (secret, hash), as ``TokenText`` writes them.
+/// Text form: `conclave-region-v1.` followed by 64 bytes (secret, hash), encoded by ``TokenText``.
 package struct RegionToken: Sendable, CustomStringConvertible, CustomReflectable {
     private static let text = TokenText(prefix: "conclave-region-v1.")
     private static let keyLabel = Array("conclave-region-token-1".utf8)
 
     private let secret: SecretBytes
-    /// SHA-256 of the authority's certificate in DER.
+    /// The SHA-256 hash of the CA certificate in DER.
     package let authority: Digest
 
-    /// A new token of the cluster of that authority.
+    /// Creates a random token for the cluster with the given CA.
     package static func make(authority: Certificate) -> RegionToken {
         RegionToken(secret: .random(count: TokenText.secretByteCount), authority: authority.sha256)
     }
@@ -23,7 +24,8 @@ package struct RegionToken: Sendable, CustomStringConvertible, CustomReflectable
         self.authority = authority
     }
 
-    /// Reads the text form, with blanks and line ends around it; nil for anything but what ``text()`` makes.
+    /// Parses the text form, ignoring surrounding whitespace. Returns nil for anything that ``text()`` does not
+    /// produce.
     package init?(text: SecretBytes) {
         guard let (secret, authority) = Self.text.read(text) else { return nil }
         self.init(secret: secret, authority: authority)
@@ -32,11 +34,12 @@ package struct RegionToken: Sendable, CustomStringConvertible, CustomReflectable
     /// The text form, to be shown once.
     package func text() -> SecretBytes { Self.text.write(secret, authority) }
 
-    /// What the cluster keeps of the token. Both sides prove to each other that they know it; neither the token nor this is ever sent.
+    /// The key derived from the token, which the cluster stores. Both sides prove that they know it; neither the token
+    /// nor the key is ever sent.
     package var key: Digest { HMACKey(secret).authenticate(Self.keyLabel.span.bytes) }
 
     /// Always `<redacted>`.
     package var description: String { "<redacted>" }
-    /// Shows nothing to `dump`.
+    /// Hides the secret from `dump`.
     package var customMirror: Mirror { Mirror(self, children: [:]) }
 }

@@ -5,198 +5,209 @@ internal import Logging
 internal import NIOCore
 internal import State
 
-/// What waits for a region, batch by batch, in one session.
+/// Produces the batches of pending changes for one region and processes the responses, for the length of one session.
 struct Outbox: Sendable {
-    /// Between two looks for changes.
-    static let pause = Duration.milliseconds(100)
-    /// The same after a round with more than ``busyCount`` secrets. A round costs a commit of the state and an entry of the log, however little it has.
-    private static let busyPause = Duration.milliseconds(300)
-    private static let busyCount = 32
-    /// How long changes stay unseen at most: under steady writes that nobody reads, the state is committed seldom.
-    private static let unseenMax = Duration.milliseconds(400)
+    /// The delay between polls for changes.
+    static let pollInterval = Duration.milliseconds(100)
+    /// The delay after a round with more than ``busyThreshold`` secrets. Every round costs a state commit and a log
+    /// entry, however small it is.
+    private static let busyPollInterval = Duration.milliseconds(300)
+    private static let busyThreshold = 32
+    /// How long applied changes may stay invisible to the outbox. Under steady writes without reads, the state is
+    /// rarely committed.
+    private static let commitDelayMax = Duration.milliseconds(400)
 
-    private let home: HomeCluster
+    private let localCluster: LocalClusterContext
     private let region: String
     private let session: UInt64
-    /// Whether the region's release knows the news of a read. Else that is dropped.
-    private let takesReads: Bool
-    /// Whether both regions know `Occupants`, and tags and policies without values.
-    private let guardsSecrets: Bool
-    /// Whether the region's release knows who wrote a version.
-    private let takesAuthors: Bool
+    /// Whether the region's release accepts read notifications. If not, they are dropped.
+    private let supportsReadNotifications: Bool
+    /// Whether the region's release supports `OccupantsQuery`, and updates of tags and policies without values.
+    private let supportsProtectionUpdates: Bool
+    /// Whether the region's release accepts the author of a version.
+    private let supportsAuthors: Bool
     private var accounts: AccountsOutbox
     /// Whether the last delivery was about accounts.
-    private var wasAccounts = false
-    /// The batch that was sent last, and is not settled.
+    private var didSendAccounts = false
+    /// The most recently sent batch, until its results arrive.
     private var batch: [PendingDelivery] = []
-    /// The secret after which the round goes on; 0 between two. A round has each secret once, so one that is written all the time keeps nobody waiting.
-    private var last: UInt64 = 0
+    /// The number of the last secret read in this round; 0 between rounds. A round sends each secret once, so a
+    /// constantly written secret cannot starve the others.
+    private var cursor: UInt64 = 0
     /// How many secrets the round has sent.
     private var sentCount = 0
-    /// Up to where the state was committed, and since when.
-    private var seen: (index: UInt64, at: ContinuousClock.Instant) = (0, .now)
-    /// Whether digests go ahead of each batch. They do in the first round: after a cut or a restore the region may have much of what waits.
-    private var compares: Bool
-    /// What is sent next, unless its digest shows that the region has it.
-    private var held: [PendingDelivery] = []
-    /// Those whose key cannot be used, here or there. The region's lag shows them.
-    private var postponed = Postponed()
-    /// Places in ``held`` of the forced replicas whose occupants the region was asked for.
-    private var forced: [Int] = []
-    /// Those whose values do not get through. Their tags and policies are sent next. Then the result is settled, if there is one.
-    private var stuck: [(delivery: PendingDelivery, result: DeliveryResult?)] = []
-    /// Whether the last delivery had these tags and policies.
-    private var wasProtections = false
+    /// The last observed committed index, and when it was first observed.
+    private var lastCommit: (index: UInt64, at: ContinuousClock.Instant) = (0, .now)
+    /// Whether digests are sent ahead of each batch. True in the first round, because after a partition or a restore
+    /// the region may already have many of the pending changes.
+    private var comparesDigests: Bool
+    /// Deliveries held back until the region responds to a digest or occupants request. Those whose digest matches are
+    /// not sent.
+    private var heldDeliveries: [PendingDelivery] = []
+    /// Deliveries that are backing off, for example because a local or remote key is unusable. They still count towards
+    /// the region's lag.
+    private var backoff = DeliveryBackoff()
+    /// Indices in ``heldDeliveries`` of the forced replicas in the current occupants request.
+    private var forcedIndices: [Int] = []
+    /// Deliveries whose values are blocked. Their tags and policies are sent next, and then their result, if any, is
+    /// settled.
+    private var blocked: [(delivery: PendingDelivery, result: DeliveryResult?)] = []
+    /// Whether the last delivery carried the tags and policies of ``blocked``.
+    private var didSendProtections = false
 
-    /// Notes in this cluster's state by what the region remembers. Who sends after that has read all that was sent, and settled, in earlier sessions.
+    /// Stores the remote region's history ID. That write is also a barrier: afterwards this node sees everything that
+    /// earlier sessions sent and settled.
     ///
-    /// - Parameter level: That of the region.
-    init(_ start: SessionStart, to region: String, at level: FeatureLevel, of home: HomeCluster) async throws {
-        self.home = home
+    /// - Parameter level: The remote region's feature level.
+    init(_ start: SessionStart, to region: String, at level: FeatureLevel, of localCluster: LocalClusterContext) async throws {
+        self.localCluster = localCluster
         self.region = region
         session = start.number
-        compares = level >= .v0_6
-        takesReads = level >= .v0_7
-        guardsSecrets = level >= .v0_9
-        takesAuthors = level >= .v0_9
-        accounts = AccountsOutbox(to: region, of: home)
-        if let refusal = RegionRefusal(try await home.change(.changeHistory(of: region, to: start.history))) { throw refusal }
+        comparesDigests = level >= .v0_6
+        supportsReadNotifications = level >= .v0_7
+        supportsProtectionUpdates = level >= .v0_9
+        supportsAuthors = level >= .v0_9
+        accounts = AccountsOutbox(to: region, of: localCluster)
+        if let refusal = RegionRefusal(try await localCluster.change(.changeHistory(of: region, to: start.historyID))) { throw refusal }
     }
 
-    /// The next batch, with open values; nil when nothing waits. Rests before each round: what changes meanwhile goes together, and
-    /// costs each cluster one entry of its log.
+    /// Returns the next batch with plaintext values, or nil if nothing is pending. Sleeps before each round, so that
+    /// changes made meanwhile are sent together and cost each cluster one log entry.
     mutating func next() async throws -> Delivery? {
-        if !stuck.isEmpty { return protections() }
-        if !held.isEmpty { return try await send(held) }
-        if last == 0, !wasAccounts { try await rest() }
-        // Accounts first: a replica needs its own.
-        let question = try await accounts.next(mayBegin: !wasAccounts)
-        wasAccounts = question != nil
-        if let question { return Delivery(session: session, subject: .accounts, batch: question.encode()) }
+        if !blocked.isEmpty { return protectionsDelivery() }
+        if !heldDeliveries.isEmpty { return try await prepareDelivery(heldDeliveries) }
+        if cursor == 0, !didSendAccounts { try await waitForNextRound() }
+        // Send accounts first, since a replica needs its account to exist.
+        let request = try await accounts.next(canStartRound: !didSendAccounts)
+        didSendAccounts = request != nil
+        if let request { return Delivery(session: session, subject: .accounts, batch: request.encode()) }
         return try await nextSecrets()
     }
 
-    private mutating func rest() async throws {
-        try await Task.sleep(for: sentCount > Self.busyCount ? Self.busyPause : Self.pause)
-        let index = try home.store.committedIndex()
-        if index != seen.index { seen = (index, .now) }
-        // Else what was settled would be sent again. And where one secret has changed, more are likely to.
-        if sentCount > 0 || ContinuousClock.now - seen.at >= Self.unseenMax { await home.handle.waitUntilVisible() }
+    private mutating func waitForNextRound() async throws {
+        try await Task.sleep(for: sentCount > Self.busyThreshold ? Self.busyPollInterval : Self.pollInterval)
+        let index = try localCluster.store.committedIndex()
+        if index != lastCommit.index { lastCommit = (index, .now) }
+        // Wait for a commit, or settled changes would be sent again. Also, one change makes further changes likely.
+        if sentCount > 0 || ContinuousClock.now - lastCommit.at >= Self.commitDelayMax { await localCluster.handle.waitUntilVisible() }
         sentCount = 0
     }
 
     private mutating func nextSecrets() async throws -> Delivery? {
-        let pending = try home.store.pendingDeliveries(to: region, after: last, but: postponed)
-        last = pending.last.map { $0.isLast ? 0 : $0.number } ?? 0
+        let pending = try localCluster.store.pendingDeliveries(to: region, after: cursor, skipping: backoff)
+        cursor = pending.last.map { $0.isLast ? 0 : $0.number } ?? 0
         sentCount += pending.count
-        let compared = compares ? pending.compactMap { delivery in CopyDigest(delivery).map { (delivery, $0) } } : []
-        if last == 0 { compares = false }
-        guard !compared.isEmpty else { return try await send(pending) }
-        (batch, held) = (compared.map(\.0), pending)
+        let compared = comparesDigests ? pending.compactMap { delivery in CopyDigest(delivery).map { (delivery, $0) } } : []
+        if cursor == 0 { comparesDigests = false }
+        guard !compared.isEmpty else { return try await prepareDelivery(pending) }
+        (batch, heldDeliveries) = (compared.map(\.0), pending)
         return Delivery(session: session, subject: .digests, batch: CopyDigest.encode(compared.map(\.1)))
     }
 
-    /// Asks first what forced replicas would overwrite, if there are any.
-    private mutating func send(_ pending: [PendingDelivery]) async throws -> Delivery? {
-        let places = pending.indices.filter { pending[$0].requester != nil }
-        guard !places.isEmpty else { return try await copies(of: pending) }
-        guard guardsSecrets else { return try await copies(of: pending.map { home.decideUnseen($0) }) }
-        (held, forced) = (pending, places)
-        return Delivery(session: session, subject: .occupants, batch: Occupants.question(places.map { pending[$0].key }))
+    /// If the batch has forced replicas, first asks the region which secrets they would overwrite.
+    private mutating func prepareDelivery(_ pending: [PendingDelivery]) async throws -> Delivery? {
+        let indices = pending.indices.filter { pending[$0].requester != nil }
+        guard !indices.isEmpty else { return try await copiesDelivery(of: pending) }
+        guard supportsProtectionUpdates else { return try await copiesDelivery(of: pending.map { localCluster.authorizeBlindOverwrite($0) }) }
+        (heldDeliveries, forcedIndices) = (pending, indices)
+        return Delivery(session: session, subject: .occupants, batch: OccupantsQuery.encodeRequest(indices.map { pending[$0].key }))
     }
 
-    /// Those that the answer has no room for are asked again.
+    /// Authorizes the forced replicas against the occupants in the response. Names that did not fit into the response
+    /// are queried again.
     private mutating func decideOverwrites(by answer: ByteBuffer) async throws {
-        let scope = ARNScope(partition: home.store.scope.partition, region: region)
-        let occupants = try Occupants.decode(answer.readableBytesSpan, to: forced.map { held[$0].key }, in: scope)
-        await home.handle.waitUntilVisible()
-        for (place, occupant) in zip(forced, occupants) { held[place] = try home.decide(held[place], by: occupant) }
-        forced = []
+        let scope = ARNScope(partition: localCluster.store.scope.partition, region: region)
+        let occupants = try OccupantsQuery.decodeResponse(answer.readableBytesSpan, to: forcedIndices.map { heldDeliveries[$0].key }, in: scope)
+        await localCluster.handle.waitUntilVisible()
+        for (index, occupant) in zip(forcedIndices, occupants) { heldDeliveries[index] = try localCluster.authorizeOverwrite(heldDeliveries[index], by: occupant) }
+        forcedIndices = []
     }
 
-    private mutating func protections() -> Delivery {
-        wasProtections = true
-        let copies: [SecretCopy<SecretBytes>] = stuck.compactMap(\.delivery.withoutValues)
+    private mutating func protectionsDelivery() -> Delivery {
+        didSendProtections = true
+        let copies: [SecretCopy<SecretBytes>] = blocked.compactMap(\.delivery.withoutValues)
         return Delivery(session: session, batch: copies.encode())
     }
 
-    /// Whether its tags and its policy can be sent without its values.
-    private func canSplit(_ delivery: PendingDelivery) throws -> Bool {
-        try guardsSecrets && delivery.withoutValues != nil && home.store.level() >= .v0_9
+    /// Whether the delivery's tags and policy can be sent without its values.
+    private func canSendWithoutValues(_ delivery: PendingDelivery) throws -> Bool {
+        try supportsProtectionUpdates && delivery.withoutValues != nil && localCluster.store.level() >= .v0_9
     }
 
-    private mutating func copies(of pending: [PendingDelivery]) async throws -> Delivery? {
-        (batch, held) = ([], [])
+    private mutating func copiesDelivery(of pending: [PendingDelivery]) async throws -> Delivery? {
+        (batch, heldDeliveries) = ([], [])
         var copies: [SecretCopy<SecretBytes>] = []
         batch.reserveCapacity(pending.count)
         copies.reserveCapacity(pending.count)
         var unsent: [(PendingDelivery, DeliveryResult)] = []
         for delivery in pending {
-            guard takesReads || !delivery.copy.isAboutRead else {
+            guard supportsReadNotifications || !delivery.copy.isReadNotification else {
                 unsent.append((delivery, .done))
                 continue
             }
             do {
-                copies.append(try home.store.open(delivery, withAuthors: takesAuthors))
+                copies.append(try localCluster.store.decryptDelivery(delivery, withAuthors: supportsAuthors))
                 batch.append(delivery)
             } catch is KeyFailure {
                 unsent.append((delivery, .unreadable))
             } catch {
-                postponed.add(delivery)
-                if try canSplit(delivery) { stuck.append((delivery, nil)) }
-                home.logger.error("a secret cannot be read for its replica", metadata: ["region": "\(region)", "error": "\(error)"])
+                backoff.add(delivery)
+                if try canSendWithoutValues(delivery) { blocked.append((delivery, nil)) }
+                localCluster.logger.error("cannot read a secret for replication", metadata: ["region": "\(region)", "error": "\(error)"])
             }
         }
-        try await record(try holdingStuck(unsent))
+        try await proposeSettlements(try setAsideBlocked(unsent))
         guard copies.isEmpty else { return Delivery(session: session, batch: copies.encode()) }
-        return stuck.isEmpty ? nil : protections()
+        return blocked.isEmpty ? nil : protectionsDelivery()
     }
 
-    /// Notes what came of the batch.
-    mutating func settle(_ answer: ByteBuffer) async throws {
-        if accounts.awaitsAnswer { return try accounts.settle(answer) }
-        if !forced.isEmpty { return try await decideOverwrites(by: answer) }
+    /// Processes the response to the last delivery.
+    mutating func handleResponse(_ answer: ByteBuffer) async throws {
+        if accounts.isAwaitingResponse { return try accounts.handleResponse(answer) }
+        if !forcedIndices.isEmpty { return try await decideOverwrites(by: answer) }
         let results = try [DeliveryResult](decoding: answer)
-        if wasProtections {
-            guard results.count == stuck.count else { throw DecodingFailure.unknownValue }
-            let settled = stuck.compactMap { delivery, result in result.map { (delivery, $0) } }
-            (stuck, wasProtections) = ([], false)
-            return try await record(settled)
+        if didSendProtections {
+            guard results.count == blocked.count else { throw DecodingFailure.unknownValue }
+            let settled = blocked.compactMap { delivery, result in result.map { (delivery, $0) } }
+            (blocked, didSendProtections) = ([], false)
+            return try await proposeSettlements(settled)
         }
         guard results.count == batch.count else { throw DecodingFailure.unknownValue }
-        // A replica that has overtaken its account is sent again.
+        // A replica that arrived before its account stays pending, and is sent again.
         var settled = zip(batch, results).filter { $1 != .noAccount || !accounts.isBehind }
         batch = []
-        if !held.isEmpty {
+        if !heldDeliveries.isEmpty {
             settled.removeAll { $1 != .done }
-            let same = Set(settled.map(\.0.number))
-            held.removeAll { same.contains($0.number) }
+            let matching = Set(settled.map(\.0.number))
+            heldDeliveries.removeAll { matching.contains($0.number) }
         }
-        try await record(try holdingStuck(settled))
+        try await proposeSettlements(try setAsideBlocked(settled))
         let orphanCount = settled.count { delivery, result in
             guard result == .detached, case .wanted = delivery.copy.change else { return false }
             return true
         }
         guard orphanCount > 0 else { return }
-        home.logger.warning(
+        localCluster.logger.warning(
             "replicas have no primary any more, and stay as they are; promote them to use or delete them",
             metadata: ["region": "\(region)", "count": "\(orphanCount)"])
     }
 
-    /// - Returns: Those that can be settled now. The others go to ``stuck``.
-    private mutating func holdingStuck(_ results: [(PendingDelivery, DeliveryResult)]) throws -> [(PendingDelivery, DeliveryResult)] {
-        var rest: [(PendingDelivery, DeliveryResult)] = []
+    /// Moves deliveries whose values are blocked to ``blocked``.
+    ///
+    /// - Returns: The remaining deliveries, which can be settled now.
+    private mutating func setAsideBlocked(_ results: [(PendingDelivery, DeliveryResult)]) throws -> [(PendingDelivery, DeliveryResult)] {
+        var remaining: [(PendingDelivery, DeliveryResult)] = []
         for (delivery, result) in results {
-            if result.holdsUpValues, try canSplit(delivery) { stuck.append((delivery, result)) } else { rest.append((delivery, result)) }
+            if result.blocksValues, try canSendWithoutValues(delivery) { blocked.append((delivery, result)) } else { remaining.append((delivery, result)) }
         }
-        return rest
+        return remaining
     }
 
-    private mutating func record(_ settled: [(PendingDelivery, DeliveryResult)]) async throws {
+    private mutating func proposeSettlements(_ settled: [(PendingDelivery, DeliveryResult)]) async throws {
         guard !settled.isEmpty else { return }
-        for (delivery, result) in settled { if result.isPassing { postponed.add(delivery) } else { postponed.remove(delivery) } }
-        let level = try home.store.level()
-        let settlements = settled.map { Settlement($0, $1.known(at: level)) }
-        if let refusal = RegionRefusal(try await home.propose(.settle(region: region, settlements))) { throw refusal }
+        for (delivery, result) in settled { if result.isRetryable { backoff.add(delivery) } else { backoff.remove(delivery) } }
+        let level = try localCluster.store.level()
+        let settlements = settled.map { Settlement($0, $1.compatibleResult(at: level)) }
+        if let refusal = RegionRefusal(try await localCluster.propose(.settle(region: region, settlements))) { throw refusal }
     }
 }

@@ -1,7 +1,7 @@
 internal import ByteCodec
 internal import Requests
 
-/// Why the work with a region has to begin anew: the end of a sentence that begins with the region's name.
+/// Why replication with a region must restart. The description completes a sentence that starts with the region's name.
 struct RegionFault: Error, CustomStringConvertible {
     let description: String
 
@@ -11,9 +11,9 @@ struct RegionFault: Error, CustomStringConvertible {
             case let fault as RegionFault: fault.description
             case let failure as RegionLinkFailure: "\(failure)"
             case is DecodingFailure: "\(RegionLinkFailure.malformed)"
-            case let refusal as RegionRefusal: "says no: \(refusal)"
-            case let failure as ProposalFailure: "has to wait for this cluster: \(failure)"
-            default: "has to wait for this node: \(error)"
+            case let refusal as RegionRefusal: "refused the request: \(refusal)"
+            case let failure as ProposalFailure: "is blocked by an error in this cluster: \(failure)"
+            default: "is blocked by an error on this node: \(error)"
             }
     }
 }

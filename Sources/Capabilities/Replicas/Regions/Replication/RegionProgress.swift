@@ -1,11 +1,12 @@
 internal import Logging
 internal import Synchronization
 
-/// When this node, as the leader, last made progress with each region. From any thread.
-final class RegionContacts: Sendable {
+/// Tracks when this node, as the leader, last made progress with each region. Thread-safe.
+final class RegionContactTracker: Sendable {
     struct Contact {
         var at = ContinuousClock.now
-        /// The last one since then. Nil while a question waits for its answer, which may take longer than an operator should.
+        /// The latest failure since `at`. Still nil while a request hangs, which can last longer than an operator
+        /// should wait for a finding.
         var fault: RegionFault?
     }
 
@@ -17,41 +18,41 @@ final class RegionContacts: Sendable {
     }
 }
 
-/// Says in the log, once each time, that a region waits, and that it is served again. From any thread.
+/// Logs once when replication to a region starts failing, and once when it recovers. Thread-safe.
 final class RegionProgress: Sendable {
     private struct State {
-        var isWaiting = false
+        var isFailing = false
         var hasSucceeded = false
     }
 
     private let region: String
-    private let contacts: RegionContacts
+    private let contacts: RegionContactTracker
     private let logger: Logger
     private let state = Mutex(State())
 
-    init(_ region: String, contacts: RegionContacts, logger: Logger) {
+    init(_ region: String, contacts: RegionContactTracker, logger: Logger) {
         self.region = region
         self.contacts = contacts
         self.logger = logger
     }
 
-    /// What waited is delivered, or nothing waits.
-    func succeeds() {
+    /// Records that the pending changes were delivered, or that none were pending.
+    func recordSuccess() {
         contacts[region] = .init()
-        let wasWaiting = state.withLock { state in
-            defer { state = State(isWaiting: false, hasSucceeded: true) }
-            return state.isWaiting
+        let wasFailing = state.withLock { state in
+            defer { state = State(isFailing: false, hasSucceeded: true) }
+            return state.isFailing
         }
-        if wasWaiting { logger.notice("replication to a region works again", metadata: ["region": "\(region)"]) }
+        if wasFailing { logger.notice("replication to a region works again", metadata: ["region": "\(region)"]) }
     }
 
-    func fails(_ fault: RegionFault) {
+    func recordFailure(_ fault: RegionFault) {
         contacts[region]?.fault = fault
-        let wasWaiting = state.withLock { state in
-            defer { state.isWaiting = true }
-            return state.isWaiting
+        let wasFailing = state.withLock { state in
+            defer { state.isFailing = true }
+            return state.isFailing
         }
-        if !wasWaiting { logger.warning("replication to a region failed; retrying", metadata: ["region": "\(region)", "reason": "it \(fault)"]) }
+        if !wasFailing { logger.warning("replication to a region failed; retrying", metadata: ["region": "\(region)", "reason": "it \(fault)"]) }
     }
 
     /// Whether anything succeeded since the last call.

@@ -4,135 +4,139 @@ package import NIOCore
 internal import PeerLinks
 package import State
 
-/// Brings the changes of replicated secrets to the other regions, and fetches theirs from those that cannot dial this one. One loop for each region.
+/// Sends changes of replicated secrets to the other regions, and fetches changes from regions that cannot dial this
+/// one. Runs one loop per region.
 package struct RegionReplicator: LeaderTask {
-    /// Between two looks for regions.
-    private static let regionsPause = Duration.seconds(1)
+    /// How often the list of paired regions is checked for changes.
+    private static let regionsPollInterval = Duration.seconds(1)
 
     private typealias Levels = (ours: FeatureLevel, theirs: FeatureLevel)
 
-    /// How often a region is asked whether it is there, and where its nodes are now.
-    var greetingPause = Duration.seconds(15)
-    var contacts = RegionContacts()
-    private var home: HomeCluster
+    /// How often a region is greeted, to check that it is alive and to refresh its addresses.
+    var greetingInterval = Duration.seconds(15)
+    var contacts = RegionContactTracker()
+    private var localCluster: LocalClusterContext
     private let group: any EventLoopGroup
 
-    package init(_ home: HomeCluster, group: any EventLoopGroup) {
-        self.home = home
+    package init(_ localCluster: LocalClusterContext, group: any EventLoopGroup) {
+        self.localCluster = localCluster
         self.group = group
     }
 
     package func run(with state: StateHandle) async {
         var leader = self
-        leader.home = home.through(state)
+        leader.localCluster = localCluster.withLeaderHandle(state)
         await leader.serveRegions()
     }
 
     private func serveRegions() async {
         while !Task.isCancelled {
             do {
-                let (regions, own) = (try regions(), ownAuthorities)
+                let (regions, own) = (try dialableRegions(), ownAuthorities)
                 await withDiscardingTaskGroup { group in
                     for region in regions { group.addTask { await serve(region) } }
-                    // Until one is paired, removed, or has other addresses, or either side has other authorities.
+                    // Run until a region is paired or removed, its addresses change, or either side's CA bundle
+                    // changes.
                     repeat {
-                        await home.handle.rest(Self.regionsPause)
-                    } while !Task.isCancelled && (try? self.regions()) == regions && ownAuthorities == own
+                        await localCluster.handle.sleep(Self.regionsPollInterval)
+                    } while !Task.isCancelled && (try? self.dialableRegions()) == regions && ownAuthorities == own
                     group.cancelAll()
                 }
             } catch {
-                home.logger.error("the paired regions cannot be read", metadata: ["error": "\(error)"])
-                await home.handle.rest(Self.regionsPause)
+                localCluster.logger.error("the paired regions cannot be read", metadata: ["error": "\(error)"])
+                await localCluster.handle.sleep(Self.regionsPollInterval)
             }
         }
     }
 
-    private var ownAuthorities: String? { try? home.store.clusterRecord()?.trustedPEM }
+    private var ownAuthorities: String? { try? localCluster.store.clusterRecord()?.trustedPEM }
 
-    /// Those to work with. Others are paused, or dial and fetch.
-    private func regions() throws -> [Region] { try home.store.regions().filter { !$0.isPaused && !$0.region.endpoints.isEmpty }.map(\.region) }
+    /// The regions that this cluster dials. The others are paused, or dial this cluster and fetch.
+    private func dialableRegions() throws -> [Region] { try localCluster.store.regions().filter { !$0.isPaused && !$0.region.endpoints.isEmpty }.map(\.region) }
 
-    /// Works with a region, again and again, until the task is cancelled.
+    /// Replicates with a region until the task is cancelled, reconnecting with backoff.
     private func serve(_ region: Region) async {
         var backoff = Backoff(from: .milliseconds(100), to: .seconds(5))
         var random = SecureRandom.Generator()
-        let progress = RegionProgress(region.name, contacts: contacts, logger: home.logger)
+        let progress = RegionProgress(region.name, contacts: contacts, logger: localCluster.logger)
         contacts[region.name] = .init()
         defer { contacts[region.name] = nil }
         while !Task.isCancelled {
-            do { try await work(with: region, progress) } catch { if !Task.isCancelled { progress.fails(RegionFault(error)) } }
+            do { try await runSession(with: region, progress) } catch { if !Task.isCancelled { progress.recordFailure(RegionFault(error)) } }
             if progress.takeSuccess() { backoff.reset() }
-            // Cancelled, it ends at once.
+            // The sleep ends immediately on cancellation.
             try? await Task.sleep(for: .nanoseconds(backoff.delay(using: &random).nanoseconds))
         }
     }
 
-    private func work(with region: Region, _ progress: RegionProgress) async throws {
-        // It may have been paused a moment ago.
-        guard try home.store.region(region.name)?.isPaused == false else { return }
-        let caller = RegionCaller(home: home, region: region, group: group)
-        let ownLevel = try home.store.level()
-        let (link, greeting) = try await caller.call()
+    private func runSession(with region: Region, _ progress: RegionProgress) async throws {
+        // The region may have just been paused.
+        guard try localCluster.store.region(region.name)?.isPaused == false else { return }
+        let dialer = RegionDialer(home: localCluster, region: region, group: group)
+        let ownLevel = try localCluster.store.level()
+        let (link, greeting) = try await dialer.connect()
         let levels = (ours: ownLevel, theirs: greeting.level)
-        try await note(greeting, of: region, over: link)
-        guard !greeting.isDialled else { return try await deliver(to: region, at: levels, over: link, progress) }
+        try await applyGreeting(greeting, of: region, over: link)
+        guard !greeting.dialsCaller else { return try await deliver(to: region, at: levels, over: link, progress) }
         try await withThrowingTaskGroup { group in
             group.addTask { try await deliver(to: region, at: levels, over: link, progress) }
-            group.addTask { try await fetch(from: region, at: greeting.level, over: try await caller.call().link) }
-            // The end of one is the end of the other.
+            group.addTask { try await fetch(from: region, at: greeting.level, over: try await dialer.connect().link) }
+            // When either direction ends, cancel the other.
             defer { group.cancelAll() }
             try await group.next()
         }
     }
 
-    /// Its nodes come and go. When the addresses have changed, the work begins anew with them.
-    private func note(_ greeting: Greeting, of region: Region, over link: RegionLink) async throws {
-        guard let known = try home.store.region(region.name) else { return }
-        try await home.note(greeting.members, of: known)
-        try await home.note(greeting.level, ofRegion: region.name)
-        try await home.note(greeting.authorities, of: known.region, from: link.certificate)
+    /// Stores the members, level, CAs and addresses from a greeting. A change of addresses restarts the region's loop.
+    private func applyGreeting(_ greeting: GreetingResponse, of region: Region, over link: RegionLink) async throws {
+        guard let known = try localCluster.store.region(region.name) else { return }
+        try await localCluster.updateMembers(greeting.members, of: known)
+        try await localCluster.updateLevel(greeting.level, ofRegion: region.name)
+        try await localCluster.updateAuthorities(greeting.authorities, of: known.region, from: link.certificate)
         guard !greeting.endpoints.isEmpty else { return }
-        let endpoints = greeting.endpoints.merged(with: known.given.theirs)
+        let endpoints = greeting.endpoints.merged(with: known.given.remote)
         guard endpoints != known.region.endpoints else { return }
-        _ = try await home.change(.setEndpoints(endpoints, region: region.name))
+        _ = try await localCluster.change(.setEndpoints(endpoints, region: region.name))
     }
 
-    /// Whether the region is paired, and not paused, and the node on the link is one of its own.
-    private func isWelcome(_ link: RegionLink, of region: Region) throws -> Bool {
-        guard let record = try home.store.region(region.name) else { return false }
+    /// Whether the region is still paired and not paused, its CA bundle is unchanged, and the linked node is one of its
+    /// members.
+    private func isAuthorized(_ link: RegionLink, of region: Region) throws -> Bool {
+        guard let record = try localCluster.store.region(region.name) else { return false }
         return !record.isPaused && record.admits(link.certificate) && record.region.authorityPEM == region.authorityPEM
     }
 
-    /// Delivers what waits, for as long as the node is welcome. A session goes by the levels of its beginning, so it ends when one of them rises.
+    /// Delivers pending changes for as long as the link is authorized. A session uses the feature levels from its
+    /// start, so it ends when either level rises.
     private func deliver(to region: Region, at levels: Levels, over link: RegionLink, _ progress: RegionProgress) async throws {
-        let start = try await link.ask(.beginSession, expecting: .sessionBegun) { try SessionStart(decoding: $0) }
-        var outbox = try await Outbox(start, to: region.name, at: levels.theirs, of: home)
+        let start = try await link.send(.beginSession, expecting: .sessionBegun) { try SessionStart(decoding: $0) }
+        var outbox = try await Outbox(start, to: region.name, at: levels.theirs, of: localCluster)
         var greetedAt = ContinuousClock.now
-        while try isWelcome(link, of: region) {
+        while try isAuthorized(link, of: region) {
             if let delivery = try await outbox.next() {
-                let answer = try await link.ask(.deliver, delivery.body, expecting: .delivered) { ByteBuffer(bytes: $0.readableBytesView) }
-                try await outbox.settle(answer)
+                let answer = try await link.send(.deliver, delivery.body, expecting: .delivered) { ByteBuffer(bytes: $0.readableBytesView) }
+                try await outbox.handleResponse(answer)
             }
-            progress.succeeds()
-            guard !link.isOpen || ContinuousClock.now - greetedAt > greetingPause else { continue }
-            guard let record = try home.store.region(region.name) else { return }
-            let introduction = try home.introduction(to: record)
-            let greeting = try await link.greet(telling: introduction)
-            try await note(greeting, of: region, over: link)
-            guard (introduction.level, greeting.level) == levels else { return }
+            progress.recordSuccess()
+            guard !link.isOpen || ContinuousClock.now - greetedAt > greetingInterval else { continue }
+            guard let record = try localCluster.store.region(region.name) else { return }
+            let request = try localCluster.greetingRequest(to: record)
+            let greeting = try await link.greet(with: request)
+            try await applyGreeting(greeting, of: region, over: link)
+            guard (request.level, greeting.level) == levels else { return }
             greetedAt = .now
         }
     }
 
-    /// Takes what waits in a region that cannot dial this one.
+    /// Fetches pending changes from a region that cannot dial this one.
     private func fetch(from region: Region, at level: FeatureLevel, over link: RegionLink) async throws {
-        let start = try await home.beginSession(from: region.name)
-        try await link.ask(.openSession, start.body, expecting: .sessionOpened) { _ in }
+        let start = try await localCluster.beginSession(from: region.name)
+        try await link.send(.openSession, start.body, expecting: .sessionOpened) { _ in }
         var answer = ByteBuffer()
-        while try !Task.isCancelled && isWelcome(link, of: region) {
-            let delivery = try await link.ask(.fetch, answer, expecting: .fetched) { $0.readableBytes > 0 ? try Delivery(decoding: $0) : nil }
+        while try !Task.isCancelled && isAuthorized(link, of: region) {
+            let delivery = try await link.send(.fetch, answer, expecting: .fetched) { $0.readableBytes > 0 ? try Delivery(decoding: $0) : nil }
             answer = ByteBuffer()
-            if let delivery { answer = try await home.take(delivery, from: region.name, at: level) }
+            if let delivery { answer = try await localCluster.receive(delivery, from: region.name, at: level) }
         }
     }
 }

@@ -5,21 +5,21 @@ internal import NIOCore
 internal import PeerLinks
 internal import State
 
-// What is said between paired clusters, as bodies of frames.
+// The messages between paired clusters, encoded as frame bodies.
 
-/// The answer to a greeting, which also shows that somebody is there.
-struct Greeting: Equatable {
-    /// Whether the region dials that of the caller. If not, the caller fetches what waits there.
-    var isDialled: Bool
-    /// The addresses of its nodes; none if it does not tell.
+/// The response to a greeting. It also shows that the region is alive.
+struct GreetingResponse: Equatable {
+    /// Whether the responding region dials the caller's region. If not, the caller fetches the pending changes.
+    var dialsCaller: Bool
+    /// The addresses of the responder's nodes; empty if it does not report them.
     var endpoints: [NodeAddress]
-    /// The question says this of the caller's region, too: see ``Introduction``.
+    /// The responder's membership. ``GreetingRequest`` carries this and the following fields for the caller's region.
     var members: RegionMembers
     var level: FeatureLevel
-    var authorities: AuthorityNews?
+    var authorities: AuthorityUpdate?
 
-    init(isDialled: Bool, endpoints: [NodeAddress], members: RegionMembers, level: FeatureLevel = .v0_5, authorities: AuthorityNews? = nil) {
-        self.isDialled = isDialled
+    init(dialsCaller: Bool, endpoints: [NodeAddress], members: RegionMembers, level: FeatureLevel = .v0_5, authorities: AuthorityUpdate? = nil) {
+        self.dialsCaller = dialsCaller
         self.endpoints = endpoints
         self.members = members
         self.level = level
@@ -28,7 +28,7 @@ struct Greeting: Equatable {
 
     var body: ByteBuffer {
         var body = ByteBuffer()
-        body.write(isDialled)
+        body.write(dialsCaller)
         body.write(endpoints: endpoints)
         body.write(members)
         body.write(regionLevel: level)
@@ -36,26 +36,26 @@ struct Greeting: Equatable {
         return body
     }
 
-    /// A later release may say more.
+    /// Ignores trailing bytes, since a later release may add fields.
     init(decoding body: ByteBuffer) throws(DecodingFailure) {
         self = try ByteReader.decode(body.readableBytesSpan) { reader throws(DecodingFailure) in
             defer { reader.skipRest() }
-            let (isDialled, endpoints, members, level) = (try reader.flag(), try reader.endpoints(), try reader.regionMembers(), reader.regionLevel())
-            let news = try reader.authorityNews(at: level)
-            return Greeting(isDialled: isDialled, endpoints: endpoints, members: members, level: level, authorities: news)
+            let (dialsCaller, endpoints, members, level) = (try reader.flag(), try reader.endpoints(), try reader.regionMembers(), reader.regionLevel())
+            let update = try reader.authorityUpdate(at: level)
+            return GreetingResponse(dialsCaller: dialsCaller, endpoints: endpoints, members: members, level: level, authorities: update)
         }
     }
 }
 
-/// With what a caller greets.
-struct Introduction: Equatable {
+/// The greeting that a caller sends after connecting, and periodically afterwards.
+struct GreetingRequest: Equatable {
     var members: RegionMembers
-    /// Of its cluster. It is sent nothing that came with a higher one.
+    /// The feature level of the caller's cluster. The caller is sent nothing that requires a higher level.
     var level: FeatureLevel
-    var authorities: AuthorityNews?
+    var authorities: AuthorityUpdate?
 }
 
-extension Introduction {
+extension GreetingRequest {
     var body: ByteBuffer {
         var body = ByteBuffer()
         body.write(members)
@@ -68,13 +68,13 @@ extension Introduction {
         self = try ByteReader.decode(body.readableBytesSpan) { reader throws(DecodingFailure) in
             defer { reader.skipRest() }
             let (members, level) = (try reader.regionMembers(), reader.regionLevel())
-            return Introduction(members: members, level: level, authorities: try reader.authorityNews(at: level))
+            return GreetingRequest(members: members, level: level, authorities: try reader.authorityUpdate(at: level))
         }
     }
 }
 
 extension ByteWriter {
-    /// A region at release 0.5 does not tell its level.
+    /// A region on release 0.5 does not send its level.
     fileprivate mutating func write(regionLevel level: FeatureLevel) { if level > .v0_5 { write(level.rawValue) } }
 }
 
@@ -84,41 +84,41 @@ extension ByteReader {
     }
 }
 
-/// A session in which a region is delivered to, as that region has begun it.
+/// Identifies a delivery session. Issued by the receiving region.
 struct SessionStart: Equatable {
     var number: UInt64
-    /// By what the region remembers earlier deliveries; see `RegionRecord.history`.
-    var history: UInt64
+    /// The receiver's history ID for earlier deliveries. See `RegionRecord.history`.
+    var historyID: UInt64
 
-    init(number: UInt64, history: UInt64) {
+    init(number: UInt64, historyID: UInt64) {
         self.number = number
-        self.history = history
+        self.historyID = historyID
     }
 
     var body: ByteBuffer {
         var body = ByteBuffer(integer: number)
-        body.writeInteger(history)
+        body.writeInteger(historyID)
         return body
     }
 
     init(decoding body: ByteBuffer) throws(DecodingFailure) {
-        (number, history) = try ByteReader.decode(body.readableBytesSpan) { reader throws(DecodingFailure) in
+        (number, historyID) = try ByteReader.decode(body.readableBytesSpan) { reader throws(DecodingFailure) in
             (try reader.number(), try reader.number())
         }
     }
 }
 
-/// A batch with open secrets, and the session that it belongs to.
+/// A batch with plaintext secrets, and the session that it belongs to.
 struct Delivery {
     /// Numbers are never reused.
     enum Subject: UInt8 {
-        /// Copies of secrets; the answer has a `DeliveryResult` for each.
+        /// Copies of secrets. The response has one `DeliveryResult` per copy.
         case secrets = 1
-        /// An ``AccountsQuestion``.
+        /// An ``AccountsRequest``.
         case accounts = 2
-        /// Digests of copies, answered as these are. From `FeatureLevel.sixth` on.
+        /// Digests of copies. The response has one `DeliveryResult` per digest. Since `FeatureLevel.v0_6`.
         case digests = 3
-        /// See `Occupants`. From `FeatureLevel.ninth` on.
+        /// See `OccupantsQuery`. Since `FeatureLevel.v0_9`.
         case occupants = 4
     }
 
@@ -132,7 +132,7 @@ struct Delivery {
         self.batch = batch
     }
 
-    /// Never grows, so no copy of it is left behind.
+    /// The buffer is allocated at its final size, so that no reallocation leaves plaintext behind.
     var body: ByteBuffer {
         var body = ByteBufferAllocator().buffer(capacity: MemoryLayout<UInt64>.size + 1 + batch.count)
         body.write(session)
@@ -150,7 +150,7 @@ struct Delivery {
 }
 
 extension [DeliveryResult] {
-    /// A byte for each.
+    /// One byte per result.
     var body: ByteBuffer { ByteBuffer(bytes: map(\.rawValue)) }
 
     init(decoding body: ByteBuffer) throws(DecodingFailure) {

@@ -1,7 +1,7 @@
-/// The protocols by which regions talk, as ALPN has them.
+/// The ALPN names of the protocols between regions.
 package enum RegionProtocol {
-    /// To pair two clusters. The caller shows no certificate, and knows the listener by the token.
+    /// Pairs two clusters. The caller presents no certificate, and authenticates the listener with the token.
     package static let pairing = "conclave-pair/1"
-    /// Between paired clusters. Both show a certificate of a node.
+    /// Links paired clusters. Both sides present a node certificate.
     package static let link = "conclave-region/1"
 }

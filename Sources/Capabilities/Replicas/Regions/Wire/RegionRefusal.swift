@@ -4,32 +4,32 @@ internal import NIOCore
 internal import Requests
 internal import State
 
-/// Why the other region says no. The raw value is what goes over the wire.
+/// Why the remote region refuses a request. The raw value is sent on the wire.
 package enum RegionRefusal: UInt8, Error, Hashable, Sendable, CustomStringConvertible {
     case malformed = 1
-    /// Never made, used up by another cluster, or expired.
+    /// The token was never issued, was used by another cluster, or has expired.
     case tokenUnknown = 2
     case tooManyAttempts = 3
-    /// No leader, no space, or the node is stopping. It may have been done all the same.
+    /// There is no leader or no disk space, or the node is stopping. The request may still have been executed.
     case unavailable = 4
-    /// It serves another region than the one that was named.
-    case otherRegion = 5
+    /// The remote cluster serves a different region from the one that was named.
+    case wrongRegion = 5
     /// Both clusters serve the same region.
     case sameRegion = 6
-    /// It knows another cluster by the name of ours.
+    /// The remote cluster is already paired with another cluster under this region's name.
     case regionTaken = 7
-    /// Some of its nodes run a release without regions.
+    /// Some remote nodes run a release that does not support regions.
     case levelTooLow = 8
-    /// Another node delivers now, or a later session of this one.
+    /// A newer session has started, from another node or from this one.
     case sessionEnded = 9
 
     package var description: String {
         switch self {
-        case .malformed: "it does not understand the question; run the same version of conclave in both regions"
+        case .malformed: "it does not understand the request; run the same version of conclave in both regions"
         case .tokenUnknown: "the token is unknown, expired or used up; make a new one there with: conclave region token create"
         case .tooManyAttempts: "too many attempts with wrong tokens came from this address; wait a minute and try again"
         case .unavailable: "its cluster cannot write now; see that a majority of its nodes runs, and try again with the same token"
-        case .otherRegion: "it serves another region than the one that you named; 'conclave cluster status' there shows which"
+        case .wrongRegion: "it serves another region than the one that you named; 'conclave cluster status' there shows which"
         case .sameRegion: "both clusters serve the same region; a secret's replica needs another one"
         case .regionTaken: "it is paired with another cluster of this region; remove that one there first: conclave region remove"
         case .levelTooLow: "some of its nodes run a release without regions; upgrade them first"
@@ -41,7 +41,7 @@ package enum RegionRefusal: UInt8, Error, Hashable, Sendable, CustomStringConver
 
     init(_ failure: ProposalFailure) { self = failure == .needsUpgrade ? .levelTooLow : .unavailable }
 
-    /// What another region is told of an outcome; nil for a good one.
+    /// Maps a failed outcome to the refusal sent to the other region. Returns nil for success.
     init?(_ outcome: Outcome) {
         guard case .failed(let failure) = outcome else { return nil }
         self =
@@ -61,6 +61,6 @@ package enum RegionRefusal: UInt8, Error, Hashable, Sendable, CustomStringConver
 }
 
 extension StoreFailure {
-    /// Nil for a refusal that is not about regions.
+    /// The region failure inside this failure; nil for any other kind.
     var regionFailure: RegionFailure? { if case .refusal(let failure as RegionFailure) = self { failure } else { nil } }
 }

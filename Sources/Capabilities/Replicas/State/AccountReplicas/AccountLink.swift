@@ -2,35 +2,37 @@ import ByteCodec
 package import Secrets
 import State
 
-/// What a secret says of one in another account. Each has a row of its own, and values are copied while the two name each other.
+/// A secret's link to its primary or replica in another account. Each secret stores its own link, and values are copied
+/// while the two links point at each other.
 enum AccountLink: Equatable, Sendable {
     case primary(Association)
-    /// - `wasAssociated`: Whether the primary has ever named it.
+    /// - `wasAssociated`: Whether the primary has ever linked to this replica.
     case replica(of: SecretARN, wasAssociated: Bool)
 
     struct Association: Equatable {
         var replica: SecretARN
         var role: String?
-        /// A copy of the primary as it was before this position of the log counts no more.
+        /// Copies of the primary from before this log index are stale, and are ignored.
         var position: UInt64
-        /// Of the last copy.
+        /// The result of the last copy.
         var result = DeliveryResult.done
     }
 
     private static let format: UInt8 = 1
-    /// Under this name, which no region has, changes wait in the table `deliveries`.
-    static let queue = ""
+    /// The pseudo region name under which cross-account changes are queued in the table `deliveries`. No real region
+    /// has this name.
+    static let queueName = ""
 
-    /// In the table `regions`, behind what concerns shared accounts.
+    /// The key of a secret's link in the table `regions`. These rows sort after the rows of shared accounts.
     static func key(_ secret: UInt64) -> ShortBytes {
-        var key = keys
+        var key = keyPrefix
         key.write(secret)
         return key
     }
 
-    static var keys: ShortBytes { ShortBytes { $0.write(UInt8(6)) } }
+    static var keyPrefix: ShortBytes { ShortBytes { $0.write(UInt8(6)) } }
 
-    var other: SecretARN {
+    var linkedARN: SecretARN {
         switch self {
         case .primary(let association): association.replica
         case .replica(let primary, _): primary
@@ -39,7 +41,7 @@ enum AccountLink: Equatable, Sendable {
 
     func encode(to writer: inout [UInt8]) {
         writer.write(Self.format)
-        writer.write(other)
+        writer.write(linkedARN)
         switch self {
         case .primary(let association):
             writer.write(true)
@@ -63,7 +65,7 @@ enum AccountLink: Equatable, Sendable {
     }
 }
 
-/// How a secret stands to one in another account.
+/// The status of a secret's cross-account replication.
 package struct AccountReplication: Equatable, Sendable {
     package enum Status: Equatable, Sendable {
         case pending, inProgress, inSync, detached
@@ -71,9 +73,9 @@ package struct AccountReplication: Equatable, Sendable {
     }
 
     package var isPrimary: Bool
-    package var other: SecretARN
+    package var linkedARN: SecretARN
     package var role: String?
     package var status: Status
-    /// That of the replica, while the two are associated.
+    /// The replica's KMS key, while the two secrets are associated.
     package var kmsKeyID: String?
 }

@@ -26,7 +26,7 @@ extension AccountReplicaCommand: StateCommand {
         }
     }
 
-    /// Rights may change: a copy can bring another type.
+    /// These commands can change access rights, since a copy can change the secret's type.
     package func effects(in schema: Schema) -> CommandEffects {
         let others: [ResourceKey] =
             switch self {
@@ -43,7 +43,7 @@ extension AccountReplicaCommand: StateCommand {
         }
     }
 
-    package var claimsPresent: Bool { true }
+    package var requiresConfirmedTime: Bool { true }
 
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] {
         switch self {
@@ -53,14 +53,14 @@ extension AccountReplicaCommand: StateCommand {
         }
     }
 
-    package func protection(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
+    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
         try transition.protection(ofSecret: secret.name, in: txn)
     }
 
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
-    package func noteActs(of outcome: Outcome, in transition: inout Transition) {}
+    package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
 
-    package func record(_ outcome: Outcome, in fields: inout AuditFields) {
+    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {
         if let answer = outcome.secretAnswer { fields.add(answer, writing: nil) }
     }
 }

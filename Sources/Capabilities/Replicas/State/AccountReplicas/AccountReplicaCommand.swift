@@ -2,22 +2,23 @@ import ByteCodec
 package import Secrets
 internal import State
 
-/// What concerns a replica in another account of this region (reference, section 10).
+/// Commands for a replica in another account of this region (reference, section 10).
 package enum AccountReplicaCommand: Equatable, Sendable {
-    // Of the replica's account.
+    // Proposed in the replica's account.
     case create(CreateSecret, primary: SecretARN)
-    /// Makes it a secret of its own.
+    /// Turns the replica into a standalone secret.
     case promote(SecretReference)
 
-    // Of the primary's account.
+    // Proposed in the primary's account.
     case associate(SecretReference, replica: SecretARN, role: String?)
     case disassociate(SecretReference, replica: SecretARN)
-    /// The leader has read the primary after its change at `position`, and encrypted its values for the replica.
+    /// Updates the replica. The leader read the primary after its change at `position`, and encrypted the values for
+    /// the replica.
     case copy(SecretReference, position: UInt64, SecretCopy<ReplicaValue>)
-    /// It could not.
+    /// Records that the leader could not copy the change at `position`.
     case fail(SecretReference, position: UInt64, DeliveryResult)
 
-    /// The one of the mutation's account.
+    /// The secret in the mutation's account that the command targets.
     var secret: SecretReference {
         switch self {
         case .create(let command, _): command.secret
@@ -71,7 +72,7 @@ extension ByteWriter {
 
 extension ByteReader {
     mutating func accountReplicaCommand() throws(DecodingFailure) -> AccountReplicaCommand {
-        switch try choice() as AccountReplicaTag {
+        switch try enumCase() as AccountReplicaTag {
         case .create: .create(try createSecret(), primary: try arn())
         case .promote: .promote(try reference())
         case .associate: .associate(try reference(), replica: try arn(), role: try replicationRole())

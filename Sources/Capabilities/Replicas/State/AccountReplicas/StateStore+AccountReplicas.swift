@@ -5,14 +5,14 @@ import LMDB
 package import Secrets
 import State
 
-/// Two secrets that name each other.
+/// A primary and a replica in different accounts whose links point at each other.
 struct AccountPair {
     var primary: SecretRecord
     var replica: SecretRecord
     var association: AccountLink.Association
 }
 
-/// What a replica in another account lacks.
+/// A change that still has to be copied to a replica in another account.
 package struct PendingCopy: Sendable {
     package let primary: SecretRecord
     package let replica: SecretRecord
@@ -20,35 +20,35 @@ package struct PendingCopy: Sendable {
     package let delivery: PendingDelivery
     fileprivate let lastResult: DeliveryResult
 
-    /// What puts on record that it cannot be made; nil if that is known.
-    package func failure(_ result: DeliveryResult) -> AccountReplicaCommand? {
+    /// Returns the command that records a failed copy, or nil if that result is already stored.
+    package func failureCommand(_ result: DeliveryResult) -> AccountReplicaCommand? {
         result == lastResult ? nil : .fail(primary.reference, position: delivery.position, result)
     }
 }
 
 extension StateStore {
-    /// Nil for a secret that names none in another account.
+    /// Returns nil if the secret has no link to another account.
     package func accountReplication(of record: SecretRecord) throws -> AccountReplication? {
         try environment.read { txn in
             guard let link = try accountLink(of: record, in: txn) else { return nil }
-            var shown =
+            var replication =
                 switch link {
-                case .primary(let association): AccountReplication(isPrimary: true, other: link.other, role: association.role, status: .detached)
+                case .primary(let association): AccountReplication(isPrimary: true, linkedARN: link.linkedARN, role: association.role, status: .detached)
                 case .replica(_, let wasAssociated):
-                    AccountReplication(isPrimary: false, other: link.other, status: wasAssociated ? .detached : .pending)
+                    AccountReplication(isPrimary: false, linkedARN: link.linkedARN, status: wasAssociated ? .detached : .pending)
                 }
-            guard let pair = try pair(of: record, in: txn) else { return shown }
-            let waits = try deliveryRow(to: AccountLink.queue, pair.primary.number, in: txn) != nil
-            shown.status = pair.association.result != .done ? .failed(pair.association.result) : waits ? .inProgress : .inSync
-            shown.kmsKeyID = pair.replica.kmsKeyID
-            return shown
+            guard let pair = try accountPair(of: record, in: txn) else { return replication }
+            let isPending = try deliveryRow(to: AccountLink.queueName, pair.primary.number, in: txn) != nil
+            replication.status = pair.association.result != .done ? .failed(pair.association.result) : isPending ? .inProgress : .inSync
+            replication.kmsKeyID = pair.replica.kmsKeyID
+            return replication
         }
     }
 
     package func hasAccountReplicas() throws -> Bool {
         try environment.read { txn in
             var isFound = false
-            try tables.regions.raw.forEach(prefix: AccountLink.keys.span.bytes, in: txn) { _, _ in
+            try tables.regions.raw.forEach(prefix: AccountLink.keyPrefix.span.bytes, in: txn) { _, _ in
                 isFound = true
                 return .stop
             }
@@ -56,16 +56,16 @@ extension StateStore {
         }
     }
 
-    /// - Parameter number: That of the last primary of the call before; 0 to begin.
-    package func pendingCopies(after number: UInt64, but postponed: Postponed, limit: Int) throws -> [PendingCopy] {
+    /// - Parameter number: The number of the last primary that the previous call returned; 0 to start.
+    package func pendingCopies(after number: UInt64, skipping backoff: DeliveryBackoff, limit: Int) throws -> [PendingCopy] {
         try environment.read { txn in
             var copies: [PendingCopy] = []
-            try forEachDelivery(to: AccountLink.queue, after: number, in: txn) { number, row in
-                if postponed.has(number, at: row.position) { return .continue }
-                guard let record = try record(row.key, in: txn), let pair = try pair(of: record, in: txn) else {
+            try forEachDelivery(to: AccountLink.queueName, after: number, in: txn) { number, row in
+                if backoff.isBackingOff(number, at: row.position) { return .continue }
+                guard let record = try record(row.key, in: txn), let pair = try accountPair(of: record, in: txn) else {
                     throw StoreError.corrupted(table: tables.deliveries.name)
                 }
-                let copy = SecretCopy(account: record.account, secret: record.reference, change: try change(for: pair, in: txn))
+                let copy = SecretCopy(account: record.account, secret: record.reference, change: try pendingChange(for: pair, in: txn))
                 copies.append(
                     PendingCopy(
                         primary: record, replica: pair.replica, role: pair.association.role,
@@ -85,24 +85,24 @@ extension StateStore {
         do { material = try self.material(ofKeyNamed: pending.replica.kmsKeyID, for: pending.replica.account) } catch let failure as KeyFailure {
             throw DeliveryResult(failure)
         }
-        guard var copy = try? open(pending.delivery) else { throw DeliveryResult.unreadable }
+        guard var copy = try? decryptDelivery(pending.delivery) else { throw DeliveryResult.unreadable }
         (copy.account, copy.secret) = (pending.replica.account, pending.replica.reference)
         return .copy(pending.primary.reference, position: pending.delivery.position, encrypt(copy, under: material))
     }
 
     // MARK: Within a transaction
 
-    private func change(for pair: AccountPair, in txn: borrowing ReadTransaction) throws -> SecretCopy<EncryptedValue>.Change {
+    private func pendingChange(for pair: AccountPair, in txn: borrowing ReadTransaction) throws -> SecretCopy<EncryptedValue>.Change {
         var content = try content(of: pair.primary, in: txn) { _ in true }
         (content.kmsKeyID, content.tags, content.policy, content.rotation) = (nil, nil, nil, nil)
         var replica = pair.replica
         try loadVersions(into: &replica, in: txn)
         if case .usable(let key) = try replicaKey(of: replica, in: txn) {
-            for place in content.versions.indices where try version(of: replica, sameAs: content.versions[place], under: key, in: txn) != nil {
-                content.versions[place].value = nil
+            for index in content.versions.indices where try matchingVersion(of: replica, sameAs: content.versions[index], under: key, in: txn) != nil {
+                content.versions[index].value = nil
             }
         }
-        let first = content.firstValues
+        let first = content.firstBatchOfValues
         return first.count < content.versions.count(where: { $0.value != nil }) ? .values(first) : .stored(content)
     }
 
@@ -111,14 +111,14 @@ extension StateStore {
         return try decode(tables.regions) { try AccountLink(decoding: row.span.bytes) }
     }
 
-    /// - Parameter one: Either of the two.
-    func pair(of one: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> AccountPair? {
-        guard let link = try accountLink(of: one, in: txn), let other = try record(of: link.other, in: txn),
-            let back = try accountLink(of: other, in: txn), back.other == arn(of: one)
+    /// - Parameter secret: Either the primary or the replica.
+    func accountPair(of secret: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> AccountPair? {
+        guard let link = try accountLink(of: secret, in: txn), let other = try record(of: link.linkedARN, in: txn),
+            let reverseLink = try accountLink(of: other, in: txn), reverseLink.linkedARN == arn(of: secret)
         else { return nil }
-        switch (link, back) {
-        case (.primary(let association), .replica): return AccountPair(primary: one, replica: other, association: association)
-        case (.replica, .primary(let association)): return AccountPair(primary: other, replica: one, association: association)
+        switch (link, reverseLink) {
+        case (.primary(let association), .replica): return AccountPair(primary: secret, replica: other, association: association)
+        case (.replica, .primary(let association)): return AccountPair(primary: other, replica: secret, association: association)
         case (.primary, .primary), (.replica, .replica): return nil
         }
     }

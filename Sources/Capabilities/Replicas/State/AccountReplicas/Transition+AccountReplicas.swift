@@ -3,7 +3,8 @@ import LMDB
 import Secrets
 import State
 
-/// Replicas in other accounts. Versions with labels, description and type follow the primary; name, key, tags and policy are the replica's own.
+/// Applies commands for cross-account replicas. Labelled versions, description and type follow the primary; name, key,
+/// tags and policy are the replica's own.
 extension Transition {
     mutating func execute(_ command: AccountReplicaCommand, in txn: inout WriteTransaction) throws -> Outcome {
         switch command {
@@ -11,8 +12,8 @@ extension Transition {
         case .promote(let secret): try promote(accountReplica: secret, in: &txn)
         case .associate(let secret, let replica, let role): try associate(secret, with: replica, role: role, in: &txn)
         case .disassociate(let secret, let replica): try disassociate(secret, from: replica, in: &txn)
-        case .copy(let secret, let position, let copy): try take(copy, of: secret, at: position, in: &txn)
-        case .fail(let secret, let position, let result): try fail(secret, at: position, result, in: &txn)
+        case .copy(let secret, let position, let copy): try applyAccountCopy(copy, of: secret, at: position, in: &txn)
+        case .fail(let secret, let position, let result): try recordCopyFailure(secret, at: position, result, in: &txn)
         }
     }
 
@@ -31,14 +32,14 @@ extension Transition {
 
     private mutating func associate(_ secret: SecretReference, with other: SecretARN, role: String?, in txn: inout WriteTransaction) throws -> Outcome
     {
-        let record = try live(secret, in: txn)
+        let record = try requireLiveSecret(secret, in: txn)
         guard let replica = try store.record(of: other, in: txn), case .replica(arn(record), _)? = try store.accountLink(of: replica, in: txn) else {
             throw RegionFailure.notItsReplica.asFailure
         }
-        if let pair = try store.pair(of: record, in: txn), pair.association.replica != other { throw RegionFailure.secondAccountReplica.asFailure }
+        if let pair = try store.accountPair(of: record, in: txn), pair.association.replica != other { throw RegionFailure.secondAccountReplica.asFailure }
         try link(replica, .replica(of: arn(record), wasAssociated: true), in: &txn)
         try link(record, .primary(AccountLink.Association(replica: other, role: role, position: index)), in: &txn)
-        try tellAccountReplica(of: record, in: &txn)
+        try enqueueForAccountReplica(of: record, in: &txn)
         note("AcceptCrossAccountReplication", on: other, ["primary": arn(record).description])
         return .secret(arn(record))
     }
@@ -54,49 +55,49 @@ extension Transition {
 
     // MARK: Copies
 
-    private mutating func pair(of secret: SecretReference, at position: UInt64, in txn: borrowing WriteTransaction) throws -> AccountPair? {
-        guard let record = try find(secret, in: txn), let pair = try store.pair(of: record, in: txn) else { return nil }
+    private mutating func currentAccountPair(of secret: SecretReference, at position: UInt64, in txn: borrowing WriteTransaction) throws -> AccountPair? {
+        guard let record = try find(secret, in: txn), let pair = try store.accountPair(of: record, in: txn) else { return nil }
         return position >= pair.association.position ? pair : nil
     }
 
-    private mutating func take(
+    private mutating func applyAccountCopy(
         _ copy: SecretCopy<ReplicaValue>, of secret: SecretReference, at position: UInt64, in txn: inout WriteTransaction
     ) throws -> Outcome {
-        guard let pair = try pair(of: secret, at: position, in: txn) else { return .done }
-        if case .values(let versions) = copy.change { _ = try add(versions, to: pair.replica, in: &txn) }
-        // What is not taken goes on waiting.
+        guard let pair = try currentAccountPair(of: secret, at: position, in: txn) else { return .done }
+        if case .values(let versions) = copy.change { _ = try addReplicaValues(versions, to: pair.replica, in: &txn) }
+        // A copy that cannot be applied stays pending.
         guard case .stored(let content) = copy.change, case .usable(let key) = try store.replicaKey(of: pair.replica, in: txn) else { return .done }
         var replica = pair.replica
         try store.loadVersions(into: &replica, in: txn)
-        guard try isComplete(content.versions, with: replica, under: key, in: txn) else { return .done }
-        let known = replica
+        guard try hasAllValues(content.versions, with: replica, under: key, in: txn) else { return .done }
+        let original = replica
         (replica.description, replica.type) = (content.description, content.type)
         try setVersions(of: &replica, to: content.versions, under: key, in: &txn)
-        if replica != known {
+        if replica != original {
             replica.touch(at: mutation.at)
-            try save(&replica, replacing: SecretPlace(known), in: &txn)
+            try save(&replica, replacing: SecretSortKeys(original), in: &txn)
         }
-        if try store.deliveryRow(to: AccountLink.queue, pair.primary.number, in: txn)?.position == position { try stopWaiting(pair, in: &txn) }
-        try conclude(pair, at: position, .done, in: &txn)
+        if try store.deliveryRow(to: AccountLink.queueName, pair.primary.number, in: txn)?.position == position { try clearPendingCopy(pair, in: &txn) }
+        try recordCopyResult(pair, at: position, .done, in: &txn)
         return .done
     }
 
-    private mutating func fail(_ secret: SecretReference, at position: UInt64, _ result: DeliveryResult, in txn: inout WriteTransaction) throws
+    private mutating func recordCopyFailure(_ secret: SecretReference, at position: UInt64, _ result: DeliveryResult, in txn: inout WriteTransaction) throws
         -> Outcome
     {
-        if let pair = try pair(of: secret, at: position, in: txn), try store.deliveryRow(to: AccountLink.queue, pair.primary.number, in: txn) != nil {
-            try conclude(pair, at: position, result, in: &txn)
+        if let pair = try currentAccountPair(of: secret, at: position, in: txn), try store.deliveryRow(to: AccountLink.queueName, pair.primary.number, in: txn) != nil {
+            try recordCopyResult(pair, at: position, result, in: &txn)
         }
         return .done
     }
 
-    private mutating func conclude(_ pair: AccountPair, at position: UInt64, _ result: DeliveryResult, in txn: inout WriteTransaction) throws {
+    private mutating func recordCopyResult(_ pair: AccountPair, at position: UInt64, _ result: DeliveryResult, in txn: inout WriteTransaction) throws {
         var association = pair.association
         (association.position, association.result) = (position, result)
         try link(pair.primary, .primary(association), in: &txn)
-        // The result decides the groups of the change that waits.
-        let waiting = StateKeys.delivery(to: AccountLink.queue, secret: pair.primary.number)
-        tables.deliveries.changedRows.note(waiting.span.bytes, at: index)
+        // The result determines the `DeliveryGroup` of the pending row, so mark the row as changed.
+        let deliveryKey = StateKeys.delivery(to: AccountLink.queueName, secret: pair.primary.number)
+        tables.deliveries.changedRows.recordChange(deliveryKey.span.bytes, at: index)
         let (primary, error) = (arn(pair.primary), result == .done ? nil : "\(result)")
         note("ReplicationSent", on: primary, ["replica": association.replica.description, "role": association.role], error: error)
         note("ReplicationReceived", on: association.replica, ["primary": primary.description], error: error)
@@ -107,21 +108,21 @@ extension Transition {
     /// Refuses the mutation if the secret's link forbids it.
     func check(_ link: AccountLink, of record: SecretRecord, in txn: borrowing WriteTransaction) throws {
         switch (link, mutation.command.value as? SecretCommand) {
-        case (.primary, .deleteSecret?): if try store.pair(of: record, in: txn) != nil { throw RegionFailure.hasAccountReplica.asFailure }
+        case (.primary, .deleteSecret?): if try store.accountPair(of: record, in: txn) != nil { throw RegionFailure.hasAccountReplica.asFailure }
         case (.primary, _), (_, .tagResource?), (_, .untagResource?), (_, .putResourcePolicy?), (_, .deleteResourcePolicy?): break
         case (.replica, _): throw RegionFailure.isAccountReplica.asFailure
         }
     }
 
-    /// Leaves word for the replica, if the secret is the primary of a pair.
-    mutating func tellAccountReplica(of record: SecretRecord, in txn: inout WriteTransaction) throws {
-        guard try store.pair(of: record, in: txn)?.primary.number == record.number else { return }
-        try tell(AccountLink.queue, .changed, of: record.number, record.key, record.suffix, in: &txn)
+    /// Queues a copy to the replica, if the secret is the primary of a cross-account pair.
+    mutating func enqueueForAccountReplica(of record: SecretRecord, in txn: inout WriteTransaction) throws {
+        guard try store.accountPair(of: record, in: txn)?.primary.number == record.number else { return }
+        try enqueueDelivery(AccountLink.queueName, .changed, of: record.number, record.key, record.suffix, in: &txn)
     }
 
-    /// The other secret is detached from now on.
+    /// Removes the secret's link, which detaches the other secret.
     mutating func unlink(_ record: SecretRecord, in txn: inout WriteTransaction) throws {
-        if let pair = try store.pair(of: record, in: txn) { try stopWaiting(pair, in: &txn) }
+        if let pair = try store.accountPair(of: record, in: txn) { try clearPendingCopy(pair, in: &txn) }
         try delete(tables.regions, key: AccountLink.key(record.number).span.bytes, in: &txn)
     }
 
@@ -129,7 +130,7 @@ extension Transition {
         try seal(tables.regions, key: AccountLink.key(record.number).span.bytes, in: &txn) { link.encode(to: &$0) }
     }
 
-    private mutating func stopWaiting(_ pair: AccountPair, in txn: inout WriteTransaction) throws {
-        try delete(tables.deliveries, key: StateKeys.delivery(to: AccountLink.queue, secret: pair.primary.number).span.bytes, in: &txn)
+    private mutating func clearPendingCopy(_ pair: AccountPair, in txn: inout WriteTransaction) throws {
+        try delete(tables.deliveries, key: StateKeys.delivery(to: AccountLink.queueName, secret: pair.primary.number).span.bytes, in: &txn)
     }
 }

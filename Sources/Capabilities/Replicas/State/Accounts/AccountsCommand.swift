@@ -1,24 +1,27 @@
 import ByteCodec
 package import State
 
-/// What concerns accounts that several regions share. Both operators have to agree: who has an account's keys can read its secrets in each region.
+/// Commands for accounts that are shared between regions. Both operators must agree, because anyone with an account's
+/// keys can read its secrets in every region.
 package enum AccountsCommand: Equatable, Sendable {
-    /// This region is home to its accounts, and sends them there.
+    /// Makes this region the home of its accounts, and replicates them to the given region.
     case share(with: String)
-    /// That region is home, and its accounts are taken. Nothing here is replaced by it.
+    /// Makes the given region the home, and accepts its accounts. Replaces no local identities.
     case follow(String)
-    /// The mutation's account, which is ``AccountTie/contested``, is to follow.
+    /// Makes the mutation's account, which is ``AccountSyncState/contested``, follow the home region.
     case replace
-    /// All accounts are this region's own, as they are, and are sent nowhere.
+    /// Stops sending and receiving accounts. All accounts keep their content and become local to this region.
     case leave
-    /// A region says that it is home. It is, if this one follows it, or if it has taken over by a higher promotion.
+    /// A region announces that it is the home. Accepted if this region follows it, or if it has taken over with a
+    /// higher promotion.
     case announce(AccountsHome, session: UInt64)
-    /// A part of a change of the mutation's account. The answer is ``RegionAnswer/deliveries(_:)``, with one result.
+    /// Stores one part of a change to the mutation's account. The answer is ``RegionAnswer/deliveries(_:)`` with one
+    /// result.
     case store(AccountPart, from: String, session: UInt64)
 }
 
-/// What differs in an account, or as much of it as goes into one entry of the log. Nothing of it shows before the last part: a user must not be there
-/// without the policy that denies it something.
+/// The changed rows of an account, or as many of them as fit into one log entry. Rows become visible only with the last
+/// part, so that a user never exists without a policy that denies it something.
 package struct AccountPart: Equatable, Sendable {
     package var isFirst: Bool
     package var isLast: Bool
@@ -79,8 +82,8 @@ extension ByteReader {
         case .store:
             let part = AccountPart(
                 isFirst: try flag(), isLast: try flag(),
-                rows: try list(max: Limits.identityRowsPerChangeMax) { reader throws(DecodingFailure) in try reader.identityRow() },
-                rootKeys: try list(max: Limits.identityRowsPerChangeMax) { reader throws(DecodingFailure) in try reader.putAccessKey() })
+                rows: try list(max: StateLimits.identityRowsPerChangeMax) { reader throws(DecodingFailure) in try reader.identityRow() },
+                rootKeys: try list(max: StateLimits.identityRowsPerChangeMax) { reader throws(DecodingFailure) in try reader.putAccessKey() })
             return .store(part, from: try regionName(), session: try number())
         }
     }

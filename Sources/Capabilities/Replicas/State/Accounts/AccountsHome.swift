@@ -1,29 +1,32 @@
 package import ByteCodec
 import State
 
-/// The one region in which shared accounts are changed, with their users, roles, policies and keys. A region that shares none has no such row.
+/// The one region in which shared accounts, with their users, roles, policies and keys, can be changed. A region that
+/// does not share accounts has no such row.
 package struct AccountsHome: Equatable, Sendable {
     private static let format: UInt8 = 1
 
     package var region: String
-    /// See ``Rank``.
+    /// See ``PromotionRank``.
     package var promotion: UInt32 = 0
-    /// The regions that it shares them with. Each of them may take over.
+    /// The regions that the home shares its accounts with. Any of them may take over.
     package var followers: [String] = []
-    /// The home was here, and another region took over. Every account is read-only as it was, until the operator decides. Not told to others.
-    package var wasHere = false
+    /// Whether this region was the home until another took over. All accounts then stay unchanged and read-only until
+    /// the operator decides. Not sent to other regions.
+    package var isSuperseded = false
 
-    var rank: Rank { Rank(promotion: promotion, region: region) }
+    var rank: PromotionRank { PromotionRank(promotion: promotion, region: region) }
 
-    /// Whether a region that says so of itself is home: it is this one, or has taken over by a higher promotion.
-    package func givesWay(to other: AccountsHome) -> Bool {
+    /// Whether to accept `other` as the home: it names the same region, or a follower that has taken over with a higher
+    /// promotion.
+    package func yields(to other: AccountsHome) -> Bool {
         other.region == region || followers.contains(other.region) && other.promotion > 0 && other.rank > rank
     }
 
     func encode() -> [UInt8] {
         var writer = [Self.format]
         writer.write(self)
-        writer.write(wasHere)
+        writer.write(isSuperseded)
         return writer
     }
 }
@@ -33,29 +36,30 @@ extension AccountsHome {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
             var home = try reader.accountsHome()
-            home.wasHere = try reader.flag()
+            home.isSuperseded = try reader.flag()
             return home
         }
     }
 }
 
-/// How an account here stands to that of the same number in the home region. One that is this region's alone has none. The number is its row.
-package enum AccountTie: UInt8, Sendable {
-    /// Read-only: it is as the home region has it.
+/// How a local account relates to the account with the same number in the home region. An account that exists only in
+/// this region has no sync state. The raw value is the stored row.
+package enum AccountSyncState: UInt8, Sendable {
+    /// The account is a read-only copy of the home region's.
     case follows = 1
-    /// It has users, roles or policies of its own, which stay until the operator gives them up.
+    /// The account has its own users, roles or policies, which remain until the operator replaces them.
     case contested = 2
 }
 
-/// In the table `regions`, behind regions and tokens.
+/// Keys in the table `regions`. They sort after the keys of regions and tokens.
 extension StateKeys {
     static let accountsHome = ShortBytes { $0.write(UInt8(3)) }
-    static let accountTies = ShortBytes { $0.write(UInt8(4)) }
-    /// Rows of an account that wait for the last part of their change.
+    static let accountSyncStates = ShortBytes { $0.write(UInt8(4)) }
+    /// Prefix of the account rows that are staged until the last part of their change arrives.
     static let stagedRows = ShortBytes { $0.write(UInt8(5)) }
 
-    static func tie(of account: AccountID) -> ShortBytes {
-        var key = accountTies
+    static func accountSyncState(of account: AccountID) -> ShortBytes {
+        var key = accountSyncStates
         key.write(account)
         return key
     }

@@ -3,11 +3,11 @@ import LMDB
 package import State
 
 extension StateStore {
-    /// Nil if this region shares no accounts.
+    /// Returns nil if this region does not share accounts.
     package func accountsHome() throws -> AccountsHome? { try environment.read { txn in try accountsHome(in: txn) } }
 
-    /// The accounts that the home region has too, by number.
-    package func accountTies() throws -> [(account: AccountID, tie: AccountTie)] { try environment.read { txn in try accountTies(in: txn) } }
+    /// The accounts that the home region also has, ordered by number. `decodeAccountSyncState` is the account's sync state.
+    package func accountSyncStates() throws -> [(account: AccountID, tie: AccountSyncState)] { try environment.read { txn in try accountSyncStates(in: txn) } }
 
     // MARK: Within a transaction
 
@@ -16,20 +16,20 @@ extension StateStore {
         return try decode(tables.regions) { try AccountsHome(decoding: row.span.bytes) }
     }
 
-    func accountTies(in txn: borrowing some Transaction & ~Copyable) throws -> [(account: AccountID, tie: AccountTie)] {
-        try regionRows(prefix: StateKeys.accountTies, in: txn).map { key, row in
-            let number = StateKeys.number(decoding: key.span.bytes.extracting(droppingFirst: StateKeys.accountTies.count))
+    func accountSyncStates(in txn: borrowing some Transaction & ~Copyable) throws -> [(account: AccountID, tie: AccountSyncState)] {
+        try regionRows(prefix: StateKeys.accountSyncStates, in: txn).map { key, row in
+            let number = StateKeys.number(decoding: key.span.bytes.extracting(droppingFirst: StateKeys.accountSyncStates.count))
             guard let account = number.flatMap({ AccountID(rawValue: $0) }) else { throw StoreError.corrupted(table: tables.regions.name) }
-            return (account, try tie(row))
+            return (account, try decodeAccountSyncState(row))
         }
     }
 
-    func tie(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> AccountTie? {
-        try open(tables.regions, key: StateKeys.tie(of: account).span.bytes, in: txn).map { try tie($0) }
+    func accountSyncState(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> AccountSyncState? {
+        try open(tables.regions, key: StateKeys.accountSyncState(of: account).span.bytes, in: txn).map { try decodeAccountSyncState($0) }
     }
 
-    private func tie(_ row: [UInt8]) throws -> AccountTie {
-        guard row.count == 1, let tie = AccountTie(rawValue: row[0]) else { throw StoreError.corrupted(table: tables.regions.name) }
-        return tie
+    private func decodeAccountSyncState(_ row: [UInt8]) throws -> AccountSyncState {
+        guard row.count == 1, let syncState = AccountSyncState(rawValue: row[0]) else { throw StoreError.corrupted(table: tables.regions.name) }
+        return syncState
     }
 }

@@ -2,7 +2,7 @@ import ByteCodec
 import LMDB
 import State
 
-/// What the home region sends of the mutation's account.
+/// Applies the changes that the home region sends for the mutation's account.
 extension Transition {
     mutating func receive(_ part: AccountPart, in txn: inout WriteTransaction) throws -> DeliveryResult {
         let account = mutation.account
@@ -11,10 +11,10 @@ extension Transition {
             try deleteRegionRows(StateKeys.stagedRows, in: &txn)
             return .incomplete
         }
-        if try store.tie(of: account, in: txn) != .follows {
-            let tie: AccountTie = try hasIdentities(in: txn) ? .contested : .follows
-            try save(tie, of: account, in: &txn)
-            guard tie == .follows else { return .nameTaken }
+        if try store.accountSyncState(of: account, in: txn) != .follows {
+            let syncState: AccountSyncState = try hasIdentities(in: txn) ? .contested : .follows
+            try save(syncState, of: account, in: &txn)
+            guard syncState == .follows else { return .nameTaken }
         }
         if try store.accessRevision(of: account, in: txn) == nil { _ = try createAccount(in: &txn) }
         for key in part.rootKeys { try receive(key, in: &txn) }
@@ -30,7 +30,7 @@ extension Transition {
         return .done
     }
 
-    /// A region that never sends the last part must not fill this one's disk.
+    /// Limits the staged rows, so that a region that never sends the last part cannot fill this region's disk.
     private func hasRoom(for part: AccountPart, in txn: borrowing WriteTransaction) throws -> Bool {
         var (count, byteCount) = (part.rows.count, part.rows.reduce(0) { $0 + $1.key.count + ($1.content?.count ?? 0) })
         try tables.regions.raw.forEach(prefix: StateKeys.stagedRows.span.bytes, in: txn) { _, row in
@@ -38,10 +38,11 @@ extension Transition {
             byteCount += row.byteCount
             return .continue
         }
-        return count <= Limits.stagedRowsMax && byteCount <= Limits.stagedBytesMax
+        return count <= StateLimits.stagedRowsMax && byteCount <= StateLimits.stagedBytesMax
     }
 
-    /// Root keys are added and deactivated, and nothing else: those that this region's operator holds go on working, and none comes back to life.
+    /// Only adds or deactivates root keys. Keys held by this region's operator keep working, and a deactivated key is
+    /// never reactivated.
     private mutating func receive(_ key: PutAccessKey, in txn: inout WriteTransaction) throws {
         var key = key
         if let known = try store.accessKey(key.id, in: txn) {

@@ -3,23 +3,25 @@ package import Crypto
 package import Secrets
 package import State
 
-/// Decides whether a forced replica may take the place of a secret in another region.
+/// Decides whether a forced replica may overwrite a secret in another region.
 ///
-/// The primary's region decides, because it knows the caller also where accounts are not shared. It asks the other region for the ``Occupants``, and
-/// names the one that it has decided by in the delivery. `apply` there replaces no other. Implemented where policies are known; safe from any thread.
+/// The primary's region decides, because it knows the caller even if accounts are not shared. It fetches the existing
+/// secret with an ``OccupantsQuery``, and identifies that secret in the delivery. The remote `apply` replaces only that
+/// secret. Implemented by the layer that evaluates policies. Must be thread-safe.
 package protocol OverwriteAuthorizer: Sendable {
-    /// By the rights that the requester has now.
+    /// Evaluates the requester's current permissions.
     func allows(_ requester: [UInt8], toOverwrite secret: SecretProtection) throws -> Bool
 
     /// Whether the requester is the root of the account, which can remove any policy of its secrets.
     func isRoot(_ requester: [UInt8], of account: AccountID) -> Bool
 
-    /// Whether a secret's policy denies anything to anybody.
+    /// Whether a secret's policy contains any Deny statement.
     func hasDeny(_ policy: String) -> Bool
 }
 
 extension SecretProtection {
-    /// ``fingerprint``, and which secret of the name it is. `apply` compares it, so it never changes.
+    /// A hash of ``fingerprint`` and the ARN suffix, which tells apart secrets of the same name. `apply` compares it,
+    /// so its computation must never change.
     package var identity: Digest {
         var bytes: [UInt8] = []
         bytes.write(arn.suffix)
@@ -31,9 +33,10 @@ extension SecretProtection {
 extension PendingDelivery {
     package var key: SecretKey { SecretKey(account: copy.account, name: copy.secret.name) }
 
-    /// Lets the replica take the place of that secret.
+    /// Allows the replica to overwrite `occupant`.
     ///
-    /// - Parameter occupant: Nil for whichever has the name, in a region that does not tell.
+    /// - Parameter occupant: Nil allows overwriting any secret with that name, for a region that cannot report
+    ///   occupants.
     package mutating func allowOverwrite(of occupant: SecretProtection?) {
         requester = nil
         guard case .stored(var content) = copy.change else { return }
@@ -41,24 +44,26 @@ extension PendingDelivery {
         copy.change = .stored(content)
     }
 
-    /// It is sent as if it were not forced.
+    /// Sends the replica as if it were not forced.
     ///
-    /// - Parameter refusal: What the replica fails with if a secret has its name; nil if none had.
-    package mutating func forgoOverwrite(_ refusal: DeliveryResult?) {
+    /// - Parameter refusal: The result to record if the name turns out to be taken; nil if the name was free when
+    ///   queried.
+    package mutating func cancelOverwrite(_ refusal: DeliveryResult?) {
         requester = nil
-        self.refusal = refusal
+        self.overwriteRefusal = refusal
     }
 }
 
 extension SecretCopy<SecretBytes> {
-    /// Whether it is forced, and nobody has decided by the secret that it would replace: it comes from a region below ``FeatureLevel/v0_9``.
-    package var overwritesUnchecked: Bool {
+    /// Whether the copy is forced without having been authorized against the secret that it would replace. Such copies
+    /// come from regions below ``FeatureLevel/v0_9``.
+    package var isUncheckedOverwrite: Bool {
         guard case .stored(let content) = change else { return false }
         return content.claim == .replace && content.replaces == nil
     }
 
-    /// It is stored as if it were not forced.
-    package mutating func forgoOverwrite() {
+    /// Stores the copy as if it were not forced.
+    package mutating func cancelOverwrite() {
         guard case .stored(var content) = change else { return }
         content.claim = .none
         change = .stored(content)

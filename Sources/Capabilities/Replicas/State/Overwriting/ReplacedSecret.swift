@@ -4,27 +4,29 @@ import LMDB
 package import Secrets
 package import State
 
-/// A secret that another region has overwritten or removed, during its recovery window. No API call finds it. From ``FeatureLevel/v0_9`` on.
+/// A secret that another region has overwritten or removed, kept for a recovery window. It is invisible to API calls.
+/// Since ``FeatureLevel/v0_9``.
 ///
-/// Its row is in the table `regions`: `format | region | time | policy | record`, sealed. Its versions and values stay in their tables.
+/// Its sealed row is in the table `regions`: `format | region | time | policy | record`. Its versions and values stay
+/// in their own tables.
 package struct ReplacedSecret: Equatable, Sendable {
     private static let format: UInt8 = 1
-    /// As DeleteSecret's, unless its caller names another.
-    static let windowDays = 30
-    /// Then comes the end of the window, so the first to go stands first, and the secret's number.
-    static var keys: ShortBytes { ShortBytes { $0.write(UInt8(16)) } }
+    /// Matches the default recovery window of DeleteSecret.
+    static let recoveryWindowDays = 30
+    /// The prefix is followed by the deletion date and the secret's number, so rows sort by expiry.
+    static var keyPrefix: ShortBytes { ShortBytes { $0.write(UInt8(16)) } }
 
     package var record: SecretRecord
     var policy: String?
-    /// The region that did it, and when.
+    /// The region that overwrote or removed the secret.
     package var region: String
     package var replacedAt: Timestamp
 
-    /// The end of its window. A deletion that was scheduled is not put off.
-    package var deletionDate: Timestamp { record.deletion?.date ?? replacedAt.adding(days: Self.windowDays) }
+    /// The end of the recovery window. An already scheduled deletion keeps its date.
+    package var deletionDate: Timestamp { record.deletion?.date ?? replacedAt.adding(days: Self.recoveryWindowDays) }
 
     var key: ShortBytes {
-        var key = Self.keys
+        var key = Self.keyPrefix
         key.write(deletionDate)
         key.write(record.number)
         return key
@@ -43,7 +45,7 @@ extension ReplacedSecret {
     init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
-            let (region, time, policy) = (try reader.regionName(), try reader.timestamp(), try reader.optionalText(max: Limits.policyBytesMax))
+            let (region, time, policy) = (try reader.regionName(), try reader.timestamp(), try reader.optionalText(max: StateLimits.policyBytesMax))
             let record = try reader.rest()
             return ReplacedSecret(record: try SecretRecord(decoding: record.span.bytes), policy: policy, region: region, replacedAt: time)
         }
@@ -51,7 +53,7 @@ extension ReplacedSecret {
 }
 
 extension StateStore {
-    /// By the end of their windows.
+    /// Returns all replaced secrets, ordered by deletion date.
     package func replacedSecrets() throws -> [ReplacedSecret] {
         try environment.read { txn in
             var secrets: [ReplacedSecret] = []
@@ -63,7 +65,7 @@ extension StateStore {
         }
     }
 
-    /// Those whose window has passed.
+    /// Returns the replaced secrets whose recovery window has ended.
     func dueReplacedSecrets(after start: Timestamp?, by time: Timestamp, limit: Int, in txn: borrowing ReadTransaction) throws -> [SecretARN] {
         var due: [SecretARN] = []
         try forEachReplacedSecret(in: txn) { secret in
@@ -75,7 +77,7 @@ extension StateStore {
     }
 
     func forEachReplacedSecret(in txn: borrowing some Transaction & ~Copyable, _ body: (ReplacedSecret) -> Step) throws {
-        let prefix = ReplacedSecret.keys
+        let prefix = ReplacedSecret.keyPrefix
         try tables.regions.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, sealed in
             let row = try keyring.openRecord(sealed, table: tables.regions.name, key: key)
             return body(try decode(tables.regions) { try ReplacedSecret(decoding: row.span.bytes) })

@@ -4,10 +4,10 @@ import LMDB
 import Secrets
 import State
 
-/// The recovery window of secrets that another region has overwritten or removed.
+/// Retains, restores and purges secrets that another region has overwritten or removed.
 extension Transition {
-    /// Frees the secret's name, and keeps it as a ``ReplacedSecret``. Its rotation ends.
-    mutating func retain(_ record: SecretRecord, replacedBy region: String, in txn: inout WriteTransaction) throws {
+    /// Frees the secret's name, keeps the secret as a ``ReplacedSecret``, and ends its rotation.
+    mutating func retainReplacedSecret(_ record: SecretRecord, replacedBy region: String, in txn: inout WriteTransaction) throws {
         let policy = try store.protection(of: record, in: txn).policy
         let replaced = ReplacedSecret(record: record, policy: policy, region: region, replacedAt: mutation.at)
         try remove(record, keepingVersions: true, in: &txn)
@@ -15,14 +15,15 @@ extension Transition {
         try seal(tables.regions, key: key.span.bytes, in: &txn) { replaced.encode(to: &$0) }
         note("SecretReplaced", on: arn(record), ["region": region])
         do {
-            // A rotation of the cluster's keys may be past the table `regions`, and not yet at the table `secrets`.
-            _ = try renewDataKeys(of: record, in: &txn)
+            // A cluster key rotation may have swept the table `regions` but not yet `secrets`, and would then miss this
+            // secret.
+            _ = try rewrapDataKeys(of: record, in: &txn)
         } catch is KeyringError {
-            // The rotation stops at a value that does not open, and says so.
+            // The key rotation itself stops at a value that cannot be decrypted, and reports it.
         }
     }
 
-    /// Of several with that ARN, the last one.
+    /// Restores a replaced secret. If several have the same ARN, restores the newest.
     mutating func restoreReplaced(_ secret: SecretReference, in txn: inout WriteTransaction) throws -> Outcome {
         let account = mutation.account
         var last: ReplacedSecret?
@@ -43,7 +44,7 @@ extension Transition {
         return .secret(arn(record))
     }
 
-    /// Destroys the replaced secret of that ARN, if its window has passed.
+    /// Destroys the replaced secret with that ARN, if its recovery window has ended.
     mutating func purgeReplaced(_ secret: SecretReference, in txn: inout WriteTransaction) throws {
         let (account, now) = (mutation.account, mutation.at)
         var due: ReplacedSecret?

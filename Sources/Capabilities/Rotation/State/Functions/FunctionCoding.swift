@@ -4,7 +4,8 @@ import State
 
 private let rowFormat: UInt8 = 1
 
-/// The bytes of functions and invocations: members in the order of their declaration, and before those of a case its number.
+/// Binary encoding of functions and invocations. Members are written in declaration order, and an enum case's values
+/// follow its tag number.
 extension ByteWriter {
     mutating func write(_ command: FunctionCommand) {
         switch command {
@@ -107,8 +108,8 @@ extension ByteReader {
         switch try number(UInt8.self) {
         case 1: .putCode(try codeID(), part: try number(), try field())
         case 2: .dropUpload(try codeID())
-        case 3: .put(name: try functionText(), known: try flag() ? try versionID() : nil, try flag() ? try function() : nil)
-        case 4: .invoke(function: try functionText(), number: try number(), payload: try text(), isAwaited: try flag())
+        case 3: .put(name: try functionNameOrARN(), known: try flag() ? try versionID() : nil, try flag() ? try function() : nil)
+        case 4: .invoke(function: try functionNameOrARN(), number: try number(), payload: try text(), isAwaited: try flag())
         case 5: .claim(try invocationKey(), try claim(), until: try timestamp())
         case 6: .complete(try invocationKey(), nonce: try number(), secret: try flag() ? try name() : nil, try result())
         case 7: .expire(try invocationKey())
@@ -118,8 +119,8 @@ extension ByteReader {
         }
     }
 
-    /// A name or an ARN.
-    mutating func functionText() throws(DecodingFailure) -> String { try text(max: Limits.functionARNBytesMax) }
+    /// Reads a function name or ARN.
+    mutating func functionNameOrARN() throws(DecodingFailure) -> String { try text(max: StateLimits.functionARNBytesMax) }
 
     mutating func function() throws(DecodingFailure) -> StoredFunction {
         try expect(rowFormat)
@@ -135,12 +136,12 @@ extension ByteReader {
     }
 
     mutating func invocationKey() throws(DecodingFailure) -> InvocationKey {
-        InvocationKey(account: try account(), function: try functionText(), number: try number())
+        InvocationKey(account: try account(), function: try functionNameOrARN(), number: try number())
     }
 
     private mutating func purpose() throws(DecodingFailure) -> Invocation.Purpose {
         switch try number(UInt8.self) {
-        case 1: .step(try choice(), of: try reference(), try versionID(), isTest: try flag())
+        case 1: .step(try enumCase(), of: try reference(), try versionID(), isTest: try flag())
         case 2: .call(payload: try text(), isAwaited: try flag())
         case 3: .answer(try result())
         default: throw .unknownValue

@@ -28,9 +28,11 @@ extension FunctionCommand: StateCommand {
 
     package func effects(in schema: Schema) -> CommandEffects {
         switch self {
-        // The policy of a function is read without waiting for a commit.
+        // A function's policy is read without waiting for a commit, so the change must be committed before the
+        // response.
         case .put: CommandEffects(resource: nil, others: [], rights: .ofResource, commit: .beforeAnswer)
-        // It may end a step of a rotation, and does not name the secret whose readers would have to wait.
+        // Expiry may end a rotation step, but the command does not name the secret whose readers would have to wait. It
+        // therefore commits before the response.
         case .expire: CommandEffects(resource: nil, others: [], rights: .unchanged, commit: .beforeAnswer)
         case .complete(_, _, let secret, _): CommandEffects(resource: secret?.rawValue, others: [], rights: .unchanged, commit: .whenDue)
         case .putCode, .dropUpload, .invoke, .claim, .forget, .resumeAll: .none
@@ -39,15 +41,16 @@ extension FunctionCommand: StateCommand {
 
     package var revocation: Revocation? {
         switch self {
-        // A function's policy and tags are in its row. New code is refused before it gets here.
+        // Updating or deleting a function can revoke access, since its row holds its policy and tags. While a disk is
+        // low, new code is refused before it gets here.
         case .put(_, let known, _): known == nil ? nil : .policy
         case .putCode, .dropUpload, .invoke, .claim, .complete, .expire, .forget, .resumeAll: nil
         }
     }
 
-    package var claimsPresent: Bool {
+    package var requiresConfirmedTime: Bool {
         switch self {
-        // It has the time at which its caller began to wait.
+        // This mutation carries the time at which its caller began to wait, not the current time.
         case .forget: false
         case .putCode, .dropUpload, .put, .invoke, .claim, .complete, .expire, .resumeAll: true
         }
@@ -55,7 +58,7 @@ extension FunctionCommand: StateCommand {
 
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
 
-    package func protection(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
+    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
         switch self {
         case .complete(_, _, let secret, _): try transition.protection(ofSecret: secret, in: txn)
         case .putCode, .dropUpload, .put, .invoke, .claim, .expire, .forget, .resumeAll: nil
@@ -63,6 +66,6 @@ extension FunctionCommand: StateCommand {
     }
 
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
-    package func noteActs(of outcome: Outcome, in transition: inout Transition) {}
-    package func record(_ outcome: Outcome, in fields: inout AuditFields) {}
+    package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
+    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }

@@ -2,25 +2,26 @@ import ByteCodec
 package import Secrets
 package import State
 
-/// Finds an invocation.
+/// Identifies an invocation.
 package struct InvocationKey: Equatable, Sendable {
     package var account: AccountID
-    /// A name.
+    /// The function's name, not its ARN.
     package var function: String
-    /// No other invocation has it meanwhile. Lower ones are run first.
+    /// Unique among the invocations that currently exist. Lower numbers run first.
     package var number: UInt64
 
     package init(account: AccountID, function: String, number: UInt64) { (self.account, self.function, self.number) = (account, function, number) }
 
-    /// Those that wait stand by function, so that a runner passes over the functions of others at once.
-    var waitingRow: ShortBytes {
+    /// The row key while unclaimed. Waiting invocations are grouped by function, so that a runner can skip the
+    /// functions it does not serve with one seek each.
+    var waitingRowKey: ShortBytes {
         var row = Self.prefix(account, isClaimed: false)
         row.write(function)
         row.write(number)
         return row
     }
 
-    static func claimedRow(_ account: AccountID, _ number: UInt64) -> ShortBytes {
+    static func claimedRowKey(_ account: AccountID, _ number: UInt64) -> ShortBytes {
         var row = prefix(account, isClaimed: true)
         row.write(number)
         return row
@@ -34,13 +35,13 @@ package struct InvocationKey: Equatable, Sendable {
     }
 }
 
-/// That a runner has taken an invocation.
+/// Records that a runner has claimed an invocation.
 package struct InvocationClaim: Equatable, Sendable {
-    /// Random: only that runner knows it.
+    /// A random value known only to the claiming runner.
     package var nonce: UInt64
-    /// Of the runner's call, which gets the same when it is repeated.
+    /// The idempotency token of the runner's request for work. A retry with the same token gets the same invocations.
     package var receipt: String
-    /// What the runner calls itself.
+    /// The runner's self-reported name.
     package var runner: String
 
     package init(nonce: UInt64, receipt: String, runner: String) { (self.nonce, self.receipt, self.runner) = (nonce, receipt, runner) }
@@ -48,9 +49,9 @@ package struct InvocationClaim: Equatable, Sendable {
 
 package struct InvocationResult: Equatable, Sendable {
     package var isError: Bool
-    /// For a caller, the function's JSON. For a step, a sentence or nothing.
+    /// For a direct invocation, the function's JSON result. For a rotation step, a message, which may be empty.
     package var text: String
-    /// The end of what the function printed, for a caller.
+    /// The tail of the function's output, returned to a direct caller.
     package var log: String
 
     package init(isError: Bool, text: String, log: String = "") { (self.isError, self.text, self.log) = (isError, text, log) }
@@ -61,15 +62,15 @@ package struct Invocation: Equatable, Sendable {
     package enum Purpose: Equatable, Sendable {
         case step(RotationStep, of: SecretReference, VersionID, isTest: Bool)
         case call(payload: String, isAwaited: Bool)
-        /// The call is over, and its caller has not looked yet.
+        /// The call has finished, and its caller has not fetched the result yet.
         case answer(InvocationResult)
     }
 
     package var key: InvocationKey
     package var purpose: Purpose
-    /// When it is given up. A step of a rotation waits for a runner for ever.
+    /// When the invocation expires. Nil for an unclaimed rotation step, which waits for a runner indefinitely.
     package var deadline: Timestamp?
     package var claim: InvocationClaim?
 
-    var row: ShortBytes { claim == nil ? key.waitingRow : InvocationKey.claimedRow(key.account, key.number) }
+    var rowKey: ShortBytes { claim == nil ? key.waitingRowKey : InvocationKey.claimedRowKey(key.account, key.number) }
 }

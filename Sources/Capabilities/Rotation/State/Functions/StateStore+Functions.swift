@@ -7,11 +7,11 @@ package import State
 extension StateStore {
     package func function(_ key: FunctionKey) throws -> StoredFunction? { try environment.read { txn in try function(key, in: txn) } }
 
-    /// Those of an account, by name.
+    /// Returns an account's functions, sorted by name.
     package func functions(of account: AccountID, after name: String = "", limit: Int = .max) throws -> [StoredFunction] {
         try environment.read { txn in
             var found: [StoredFunction] = []
-            let (prefix, start) = (StateKeys.account(account), FunctionKey(account: account, name: name).row.array)
+            let (prefix, start) = (StateKeys.account(account), FunctionKey(account: account, name: name).rowKey.array)
             try tables.functions.raw.forEach(prefix: prefix.span.bytes, from: .after(start), in: txn) { key, sealed in
                 found.append(try function(in: try keyring.openRecord(sealed, table: tables.functions.name, key: key)))
                 return found.count < limit ? .continue : .stop
@@ -20,19 +20,21 @@ extension StateStore {
         }
     }
 
-    /// Whether an account stays within two limits if it gets a function, or new code for one that it has.
+    /// Whether an account stays within its limits on function count and code size if it adds a function or replaces a
+    /// function's code.
     ///
-    /// Functions are counted by their keys. They are opened only if the code of all accounts together is beyond the limit.
+    /// Functions are counted by key. Their rows are decrypted only if the code of all accounts together exceeds the
+    /// limit.
     package func hasRoom(for key: FunctionKey, codeByteCount: Int, functionsMax: Int, codeByteCountMax: Int) throws -> Bool {
         try environment.read { txn -> Bool in
-            let (prefix, own) = (StateKeys.account(key.account), key.row.array)
-            let partCountMax = (codeByteCountMax - codeByteCount) / Limits.functionPayloadBytesMax
-            let isCodeCounted = try tables.code.raw.count(in: txn) > partCountMax
+            let (prefix, ownRowKey) = (StateKeys.account(key.account), key.rowKey.array)
+            let partCountMax = (codeByteCountMax - codeByteCount) / StateLimits.functionPayloadBytesMax
+            let mustCountCode = try tables.code.raw.count(in: txn) > partCountMax
             var (count, partCount) = (0, 0)
             try tables.functions.raw.forEach(prefix: prefix.span.bytes, in: txn) { row, sealed in
-                guard !row.withUnsafeBytes({ $0.elementsEqual(own) }) else { return .continue }
+                guard !row.withUnsafeBytes({ $0.elementsEqual(ownRowKey) }) else { return .continue }
                 count += 1
-                guard isCodeCounted else { return .continue }
+                guard mustCountCode else { return .continue }
                 partCount += Int(try function(in: try keyring.openRecord(sealed, table: tables.functions.name, key: row)).code?.partCount ?? 0)
                 return .continue
             }
@@ -41,11 +43,11 @@ extension StateStore {
     }
 
     package func code(_ id: CodeID, part: UInt16) throws -> [UInt8]? {
-        try environment.read { txn in try open(tables.code, key: id.row(part: part).span.bytes, in: txn) }
+        try environment.read { txn in try open(tables.code, key: id.rowKey(part: part).span.bytes, in: txn) }
     }
 
     func function(_ key: FunctionKey, in txn: borrowing some Transaction & ~Copyable) throws -> StoredFunction? {
-        try open(tables.functions, key: key.row.span.bytes, in: txn).map(function(in:))
+        try open(tables.functions, key: key.rowKey.span.bytes, in: txn).map(function(in:))
     }
 
     private func function(in row: [UInt8]) throws -> StoredFunction {
@@ -57,10 +59,10 @@ extension StateStore {
     package func invocation(_ key: InvocationKey) throws -> Invocation? { try environment.read { txn in try invocation(key, in: txn) } }
 
     package func claimedInvocation(of account: AccountID, number: UInt64) throws -> Invocation? {
-        try environment.read { txn in try invocation(row: InvocationKey.claimedRow(account, number), in: txn) }
+        try environment.read { txn in try invocation(row: InvocationKey.claimedRowKey(account, number), in: txn) }
     }
 
-    /// Those that runners are busy with, or have just ended.
+    /// Returns the invocations that runners are executing or have just finished.
     package func claimedInvocations(of account: AccountID) throws -> [Invocation] {
         try environment.read { txn in
             var found: [Invocation] = []
@@ -73,29 +75,30 @@ extension StateStore {
         }
     }
 
-    /// Those that are next. Takes a look for each function that has any, however many wait.
+    /// Returns the next unclaimed invocations, in the order in which they run. Costs one seek per function that has
+    /// any, however long the queue is.
     ///
-    /// - Parameter functions: Nil for all.
+    /// - Parameter functions: The function names to include, or nil for all.
     package func waitingInvocations(of account: AccountID, functions: [String]?, limit: Int) throws -> [Invocation] {
         try environment.read { txn in
             var keys: [InvocationKey] = []
             var start = Start<[UInt8]>.edge
-            while case let first = try firstOfNextFunction(account, from: start, limit: limit, in: txn), let name = first.first?.function {
+            while case let first = try waitingKeysOfNextFunction(account, from: start, limit: limit, in: txn), let name = first.first?.function {
                 if functions?.contains(name) ?? true { keys += first }
-                start = .after(InvocationKey(account: account, function: name, number: .max).waitingRow.array)
+                start = .after(InvocationKey(account: account, function: name, number: .max).waitingRowKey.array)
             }
             return try keys.sorted { $0.number < $1.number }.prefix(limit).compactMap { try invocation($0, in: txn) }
         }
     }
 
-    private func firstOfNextFunction(
+    private func waitingKeysOfNextFunction(
         _ account: AccountID, from start: Start<[UInt8]>, limit: Int, in txn: borrowing ReadTransaction
     ) throws -> [InvocationKey] {
         var keys: [InvocationKey] = []
         let prefix = InvocationKey.prefix(account, isClaimed: false)
         try tables.invocations.raw.forEach(prefix: prefix.span.bytes, from: start, in: txn) { row, _ in
             let key = try ByteReader.decode(row.extracting(droppingFirst: prefix.count)) { reader throws(DecodingFailure) in
-                InvocationKey(account: account, function: try reader.functionText(), number: try reader.number())
+                InvocationKey(account: account, function: try reader.functionNameOrARN(), number: try reader.number())
             }
             guard keys.count < limit, key.function == (keys.first ?? key).function else { return .stop }
             keys.append(key)
@@ -109,14 +112,14 @@ extension StateStore {
         let prefix = StateKeys.account(account)
         try tables.invocations.raw.forEach(prefix: prefix.span.bytes, in: txn) { _, _ in
             count += 1
-            return count < Limits.invocationsPerAccountMax ? .continue : .stop
+            return count < StateLimits.invocationsPerAccountMax ? .continue : .stop
         }
-        return count < Limits.invocationsPerAccountMax
+        return count < StateLimits.invocationsPerAccountMax
     }
 
     func invocation(_ key: InvocationKey, in txn: borrowing some Transaction & ~Copyable) throws -> Invocation? {
-        if let waiting = try invocation(row: key.waitingRow, in: txn) { return waiting }
-        return try invocation(row: InvocationKey.claimedRow(key.account, key.number), in: txn).flatMap { $0.key == key ? $0 : nil }
+        if let waiting = try invocation(row: key.waitingRowKey, in: txn) { return waiting }
+        return try invocation(row: InvocationKey.claimedRowKey(key.account, key.number), in: txn).flatMap { $0.key == key ? $0 : nil }
     }
 
     private func invocation(row: ShortBytes, in txn: borrowing some Transaction & ~Copyable) throws -> Invocation? {

@@ -3,29 +3,29 @@ import Crypto
 package import Secrets
 package import State
 
-/// Name of a function within the cluster.
+/// Identifies a function within the cluster.
 package struct FunctionKey: Equatable, Sendable {
     package var account: AccountID
     package var name: String
 
     package init(account: AccountID, name: String) { (self.account, self.name) = (account, name) }
 
-    /// The seventh field of `arn:aws:lambda:REGION:ACCOUNT:function:NAME`.
+    /// Extracts NAME, the seventh field of `arn:aws:lambda:REGION:ACCOUNT:function:NAME`.
     static func name(in arn: String) -> String {
         arn.utf8.split(separator: UInt8(ascii: ":")).dropFirst(6).first.map { String(decoding: $0, as: UTF8.self) } ?? ""
     }
 
-    var row: ShortBytes { StateKeys.identity(account: account, Array(name.utf8)) }
+    var rowKey: ShortBytes { StateKeys.identity(account: account, Array(name.utf8)) }
 }
 
-/// Names one upload of a zip file, which goes through the log in parts.
+/// Identifies one upload of a zip file, which is replicated through the log in parts.
 package struct CodeID: Equatable, Sendable {
-    /// The parts go then, unless a function has them.
+    /// When the parts are deleted, unless a function references them by then.
     var deadline: Timestamp
     var nonce: UInt64
     package var partCount: UInt16
 
-    func row(part: UInt16) -> ShortBytes {
+    func rowKey(part: UInt16) -> ShortBytes {
         ShortBytes {
             $0.write(self)
             $0.write(part)
@@ -39,33 +39,36 @@ extension CodeID {
     }
 }
 
-/// A function as the state has it. The rules of Lambda are not the state machine's, as those of IAM are not: see ``ChangeIdentities``.
+/// A function as stored in the replicated state. As with IAM, the state machine does not enforce Lambda's rules: see
+/// ``ChangeIdentities``.
 package struct StoredFunction: Equatable, Sendable {
-    /// Another one with each change.
+    /// Replaced on every change.
     package var revision: VersionID
-    /// Nil for one that is built into the runner.
+    /// Nil if the function is built into the runner.
     package var code: CodeID?
     package var content: [UInt8]
 
     package init(revision: VersionID, code: CodeID?, content: [UInt8]) { (self.revision, self.code, self.content) = (revision, code, content) }
 }
 
-/// What is done to the functions of the mutation's account, and to their invocations.
+/// A change to the functions of the mutation's account, or to their invocations.
 package enum FunctionCommand: Equatable, Sendable {
     case putCode(CodeID, part: UInt16, [UInt8])
-    /// Unless a function has it.
+    /// Deletes uploaded code, unless a function references it.
     case dropUpload(CodeID)
-    /// Makes, changes or removes a function that is as the proposer knew it. Nil stands for none.
+    /// Creates, updates or deletes a function, provided its revision is still `known`. A nil `known` expects that no
+    /// function exists; a nil function deletes it.
     case put(name: String, known: VersionID?, StoredFunction?)
-    /// Lambda's Invoke. Whoever waits for the result finds it by the number.
+    /// Lambda's Invoke. A caller that waits for the result looks it up by `number`.
     case invoke(function: String, number: UInt64, payload: String, isAwaited: Bool)
-    /// A runner takes an invocation, if that still waits.
+    /// Assigns an invocation to a runner, if it is still unclaimed.
     case claim(InvocationKey, InvocationClaim, until: Timestamp)
-    /// Does nothing unless that claim holds. The secret of a step is named for the sake of its readers.
+    /// Reports a result. Does nothing unless `nonce` matches the current claim. For a rotation step, `secret` is named
+    /// so that reads of that secret wait for the change.
     case complete(InvocationKey, nonce: UInt64, secret: SecretName?, InvocationResult)
-    /// Ends an invocation whose deadline has come by the mutation's time.
+    /// Ends an invocation whose deadline has passed at the mutation's time.
     case expire(InvocationKey)
-    /// Its caller has the result, or waits no longer.
+    /// Removes an invocation whose caller has fetched the result or stopped waiting.
     case forget(InvocationKey)
     /// Ends the ``RestorePause``, for all accounts.
     case resumeAll

@@ -3,12 +3,12 @@ import LMDB
 import Secrets
 import State
 
-/// Functions, their code and their invocations.
+/// Applies commands on functions, their code and their invocations.
 extension Transition {
     mutating func execute(_ command: FunctionCommand, in txn: inout WriteTransaction) throws -> Outcome {
         switch command {
         case .putCode(let id, let part, let bytes):
-            try seal(tables.code, key: id.row(part: part).span.bytes, plaintext: bytes.span.bytes, in: &txn)
+            try seal(tables.code, key: id.rowKey(part: part).span.bytes, plaintext: bytes.span.bytes, in: &txn)
             try moveAlarm(.upload(id, of: mutation.account), from: nil, to: id.deadline, in: &txn)
         case .dropUpload(let id):
             let alarm = Alarm.upload(id, of: mutation.account).key(at: id.deadline)
@@ -17,7 +17,7 @@ extension Transition {
         case .invoke(let function, let number, let payload, let isAwaited):
             guard try store.hasRoomForInvocation(in: mutation.account, txn) else { throw StoreFailure.rotation(.tooManyInvocations) }
             let key = InvocationKey(account: mutation.account, function: function, number: number)
-            try add(Invocation(key: key, purpose: .call(payload: payload, isAwaited: isAwaited), deadline: endOfWaiting), in: &txn)
+            try add(Invocation(key: key, purpose: .call(payload: payload, isAwaited: isAwaited), deadline: invocationWaitDeadline), in: &txn)
         case .claim(let key, let claim, let deadline):
             guard let waiting = try store.invocation(key, in: txn), waiting.claim == nil else { break }
             try remove(waiting, in: &txn)
@@ -37,60 +37,60 @@ extension Transition {
 
     // MARK: Functions
 
-    private mutating func put(_ function: StoredFunction?, as key: FunctionKey, _ known: VersionID?, in txn: inout WriteTransaction) throws {
+    private mutating func put(_ function: StoredFunction?, as key: FunctionKey, _ expectedRevision: VersionID?, in txn: inout WriteTransaction) throws {
         let old = try store.function(key, in: txn)
-        guard old?.revision == known else { throw StoreFailure.rotation(.functionChanged) }
+        guard old?.revision == expectedRevision else { throw StoreFailure.rotation(.functionChanged) }
         if let id = function?.code, id != old?.code {
             for part in 0..<id.partCount {
-                guard try tables.code.raw.contains(id.row(part: part).span.bytes, in: txn) else { throw StoreFailure.rotation(.codeIncomplete) }
+                guard try tables.code.raw.contains(id.rowKey(part: part).span.bytes, in: txn) else { throw StoreFailure.rotation(.codeIncomplete) }
             }
             try moveAlarm(.upload(id, of: key.account), from: id.deadline, to: nil, in: &txn)
         }
         if let id = old?.code, id != function?.code { try remove(id, in: &txn) }
-        guard let function else { return try delete(tables.functions, key: key.row.span.bytes, in: &txn) }
-        try seal(tables.functions, key: key.row.span.bytes, in: &txn) { $0.write(function) }
+        guard let function else { return try delete(tables.functions, key: key.rowKey.span.bytes, in: &txn) }
+        try seal(tables.functions, key: key.rowKey.span.bytes, in: &txn) { $0.write(function) }
     }
 
     private mutating func remove(_ id: CodeID, in txn: inout WriteTransaction) throws {
-        for part in 0..<id.partCount { try delete(tables.code, key: id.row(part: part).span.bytes, in: &txn) }
+        for part in 0..<id.partCount { try delete(tables.code, key: id.rowKey(part: part).span.bytes, in: &txn) }
         try moveAlarm(.upload(id, of: mutation.account), from: id.deadline, to: nil, in: &txn)
     }
 
     // MARK: Invocations
 
-    /// For an invocation that begins to wait now.
-    var endOfWaiting: Timestamp { mutation.at.adding(milliseconds: Limits.invocationWaitMilliseconds) }
+    /// The deadline for an invocation that starts waiting now.
+    var invocationWaitDeadline: Timestamp { mutation.at.adding(milliseconds: StateLimits.invocationWaitMilliseconds) }
 
     mutating func add(_ invocation: Invocation, in txn: inout WriteTransaction) throws {
-        try seal(tables.invocations, key: invocation.row.span.bytes, in: &txn) { $0.write(invocation) }
+        try seal(tables.invocations, key: invocation.rowKey.span.bytes, in: &txn) { $0.write(invocation) }
         try moveAlarm(.invocation(invocation.key), from: nil, to: invocation.deadline, in: &txn)
     }
 
-    /// Takes back an invocation that no runner has.
+    /// Removes an invocation, unless a runner has claimed it.
     ///
-    /// - Returns: Whether it is gone.
+    /// - Returns: Whether the invocation no longer exists.
     @discardableResult
-    mutating func withdraw(_ key: InvocationKey, in txn: inout WriteTransaction) throws -> Bool {
+    mutating func cancelIfUnclaimed(_ key: InvocationKey, in txn: inout WriteTransaction) throws -> Bool {
         guard let invocation = try store.invocation(key, in: txn) else { return true }
         if invocation.claim == nil { try remove(invocation, in: &txn) }
         return invocation.claim == nil
     }
 
-    /// - Parameter result: Nil when its time is up.
+    /// - Parameter result: Nil if the invocation has timed out.
     private mutating func end(_ invocation: Invocation, with result: InvocationResult?, in txn: inout WriteTransaction) throws {
         try remove(invocation, in: &txn)
         switch (invocation.purpose, result) {
         case (.step(_, let secret, _, _), _):
-            let silence = invocation.claim.map { "The runner '\($0.runner)' has not reported in time." } ?? "No runner has fetched the step."
-            try endStep(of: secret, invocation.key, with: result ?? InvocationResult(isError: true, text: silence), in: &txn)
+            let timeoutMessage = invocation.claim.map { "The runner '\($0.runner)' has not reported in time." } ?? "No runner has fetched the step."
+            try endStep(of: secret, invocation.key, with: result ?? InvocationResult(isError: true, text: timeoutMessage), in: &txn)
         case (.call(_, isAwaited: true), let result?):
-            try add(Invocation(key: invocation.key, purpose: .answer(result), deadline: endOfWaiting, claim: invocation.claim), in: &txn)
+            try add(Invocation(key: invocation.key, purpose: .answer(result), deadline: invocationWaitDeadline, claim: invocation.claim), in: &txn)
         case (.call, _), (.answer, _): break
         }
     }
 
     private mutating func remove(_ invocation: Invocation, in txn: inout WriteTransaction) throws {
-        try delete(tables.invocations, key: invocation.row.span.bytes, in: &txn)
+        try delete(tables.invocations, key: invocation.rowKey.span.bytes, in: &txn)
         try moveAlarm(.invocation(invocation.key), from: invocation.deadline, to: nil, in: &txn)
     }
 }

@@ -2,26 +2,27 @@ internal import ByteCodec
 package import Keyring
 package import State
 
-/// An ``UpdateSecret`` that gives the secret a key which is there, and moves versions under it.
+/// An ``UpdateSecret`` that assigns an existing key to the secret, and rewraps versions under that key.
 package struct ChangeSecretKey: Equatable, Sendable {
-    /// The data key of a version under the new key. Its value stays as it is.
-    package struct Move: Equatable, Sendable {
+    /// A version's data key, rewrapped under the new key. The ciphertext of the value is unchanged.
+    package struct RewrappedKey: Equatable, Sendable {
         package let version: VersionID
         package let keyReference: String
         package let wrappedDataKey: [UInt8]
     }
 
     package var update: UpdateSecret
-    package var moves: [Move]
-    /// Of the secret whose labels chose the versions: it must not have changed since.
+    package var rewrappedKeys: [RewrappedKey]
+    /// The secret's `changedAt` when the versions were selected by their labels. The command is refused if the secret
+    /// has changed since.
     package var changedAt: Timestamp?
 
-    package init(_ update: UpdateSecret, moves: [Move] = [], changedAt: Timestamp? = nil) {
-        (self.update, self.moves, self.changedAt) = (update, moves, changedAt)
+    package init(_ update: UpdateSecret, rewrappedKeys: [RewrappedKey] = [], changedAt: Timestamp? = nil) {
+        (self.update, self.rewrappedKeys, self.changedAt) = (update, rewrappedKeys, changedAt)
     }
 }
 
-extension ChangeSecretKey.Move {
+extension ChangeSecretKey.RewrappedKey {
     package init(_ version: VersionID, to value: EncryptedValue) {
         self.init(version: version, keyReference: value.keyReference, wrappedDataKey: Array(value.wrappedDataKey))
     }
@@ -30,7 +31,7 @@ extension ChangeSecretKey.Move {
 extension ByteWriter {
     mutating func write(_ command: ChangeSecretKey) {
         write(command.update)
-        write(list: command.moves) {
+        write(list: command.rewrappedKeys) {
             $0.write($1.version)
             $0.write($1.keyReference)
             $0.write(field: $1.wrappedDataKey)
@@ -42,11 +43,11 @@ extension ByteWriter {
 extension ByteReader {
     mutating func changeSecretKey() throws(DecodingFailure) -> ChangeSecretKey {
         let update = try updateSecret()
-        let moves = try list(max: Limits.versionsPerSecretMax) { reader throws(DecodingFailure) in
-            ChangeSecretKey.Move(
-                version: try reader.versionID(), keyReference: try reader.text(max: Limits.keyReferenceBytesMax),
-                wrappedDataKey: try reader.field(max: Limits.wrappedDataKeyBytesMax))
+        let rewrappedKeys = try list(max: StateLimits.versionsPerSecretMax) { reader throws(DecodingFailure) in
+            ChangeSecretKey.RewrappedKey(
+                version: try reader.versionID(), keyReference: try reader.text(max: StateLimits.keyReferenceBytesMax),
+                wrappedDataKey: try reader.field(max: StateLimits.wrappedDataKeyBytesMax))
         }
-        return ChangeSecretKey(update, moves: moves, changedAt: try flag() ? try timestamp() : nil)
+        return ChangeSecretKey(update, rewrappedKeys: rewrappedKeys, changedAt: try flag() ? try timestamp() : nil)
     }
 }

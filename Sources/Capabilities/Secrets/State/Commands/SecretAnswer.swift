@@ -1,13 +1,13 @@
 package import ByteCodec
 package import State
 
-/// What a command that changes a secret answers.
+/// The result of a command that changes a secret.
 package enum SecretAnswer: Equatable, Sendable {
-    /// The secret changed, or needed no change: ARN and name are the answer.
+    /// The secret was changed, or needed no change. The response has its ARN and name.
     case secret(SecretARN)
-    /// A version was written, or was there already with the same value. Labels sorted.
+    /// A version was written, or already existed with the same value. The labels are sorted.
     case version(SecretARN, VersionID, stages: [StagingLabel])
-    /// The secret is gone, or goes at that time.
+    /// The secret was deleted, or will be deleted at that time.
     case deletion(SecretARN, deletionDate: Timestamp)
 }
 
@@ -22,7 +22,7 @@ extension Outcome {
         .answer(SecretAnswer.deletion(arn, deletionDate: deletionDate))
     }
 
-    /// Nil for every other outcome.
+    /// Nil if the outcome is not a ``SecretAnswer``.
     package var secretAnswer: SecretAnswer? { if case .answer(let answer) = self { answer as? SecretAnswer } else { nil } }
 }
 
@@ -38,7 +38,7 @@ extension SecretAnswer: StateAnswer {
     package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
         switch Tag(rawValue: UInt8(tag)) {
         case .secret: self = .secret(try reader.arn())
-        case .version: self = .version(try reader.arn(), try reader.versionID(), stages: try reader.labels(max: Limits.labelsPerSecretInAllMax))
+        case .version: self = .version(try reader.arn(), try reader.versionID(), stages: try reader.labels(max: StateLimits.totalLabelsPerSecretMax))
         case .deletion: self = .deletion(try reader.arn(), deletionDate: try reader.timestamp())
         case nil: throw .unknownValue
         }

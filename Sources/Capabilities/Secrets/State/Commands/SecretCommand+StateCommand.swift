@@ -15,13 +15,14 @@ extension SecretCommand: StateCommand {
     }
 
     package func effects(in schema: Schema) -> CommandEffects {
-        let (rights, commit): (CommandEffects.Rights, CommandEffects.Commit) =
+        let (rights, commit): (CommandEffects.PermissionChange, CommandEffects.CommitMode) =
             switch self {
             case .createSecret, .putSecretValue, .updateSecretVersionStage, .deleteSecret, .restoreSecret, .purgeDeletedSecret: (.unchanged, .whenDue)
             case .updateSecret(let change): (change.type == nil ? .unchanged : .ofResource, .whenDue)
             case .tagResource, .untagResource: (.ofResource, .whenDue)
             case .putResourcePolicy, .deleteResourcePolicy: (.resourcePolicy, .whenDue)
-            // Writers look up a secret's key without waiting for a commit.
+            // Writers look up a secret's key without waiting for a commit, so the change must be committed before the
+            // response.
             case .changeSecretKey: (.ofResource, .beforeAnswer)
             case .recordAccess: (.unchanged, .accessDates)
             }
@@ -37,32 +38,33 @@ extension SecretCommand: StateCommand {
         }
     }
 
-    package var claimsPresent: Bool { true }
+    package var requiresConfirmedTime: Bool { true }
 
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] {
         let dataKey = WrappedKey.dataKey(of: newVersion?.value)
         guard case .changeSecretKey(let change) = self else { return dataKey }
-        return dataKey + WrappedKey.all(change.moves.map(\.wrappedDataKey), in: .secrets)
+        return dataKey + WrappedKey.all(change.rewrappedKeys.map(\.wrappedDataKey), in: .secrets)
     }
 
-    package func protection(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
-        // The most frequent command checks the permit itself, by the record that it opens in any case.
+    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
+        // PutSecretValue, the most frequent command, checks the permit itself, using the record that it decrypts
+        // anyway.
         if case .putSecretValue = self { return nil }
         return try transition.protection(ofSecret: secret, in: txn)
     }
 
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
-    package func noteActs(of outcome: Outcome, in transition: inout Transition) {}
+    package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
 
-    package func record(_ outcome: Outcome, in fields: inout AuditFields) {
+    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {
         guard let answer = outcome.secretAnswer else { return }
         fields.add(answer, writing: newVersion)
         guard case .secret(let arn) = answer else { return }
         if case .updateSecretVersionStage(let move) = self, let version = move.moveTo { fields.add(version, [move.stage]) }
-        if case .changeSecretKey(let change) = self { fields.add(key: change.moves.first?.keyReference, of: arn) }
+        if case .changeSecretKey(let change) = self { fields.add(key: change.rewrappedKeys.first?.keyReference, of: arn) }
     }
 
-    /// The secret that it changes; nil for the dates of reads.
+    /// The secret that the command changes; nil for `recordAccess`.
     private var secret: SecretName? {
         switch self {
         case .createSecret(let command): command.secret.name
@@ -77,7 +79,7 @@ extension SecretCommand: StateCommand {
         }
     }
 
-    /// The value that it brings.
+    /// The new version that the command carries, if any.
     var newVersion: NewVersion? {
         switch self {
         case .createSecret(let command): command.version
@@ -92,7 +94,7 @@ extension SecretCommand: StateCommand {
 }
 
 extension WrappedKey {
-    /// The data key of a value, if there is one and it is under the cluster's keys.
+    /// Returns the data key of a value, if there is a value and its data key is wrapped by the cluster's keys.
     package static func dataKey(of value: EncryptedValue?) -> [WrappedKey] {
         guard let value, let key = WrappedKey(value.wrappedDataKey.span.bytes, in: .secrets) else { return [] }
         return [key]

@@ -1,6 +1,6 @@
 package import State
 
-/// What changes a secret of the mutation's account. Members that are nil were not in the request.
+/// A change to a secret of the mutation's account. Nil members were absent from the request.
 package enum SecretCommand: Equatable, Sendable {
     case createSecret(CreateSecret)
     case putSecretValue(PutSecretValue)
@@ -8,16 +8,17 @@ package enum SecretCommand: Equatable, Sendable {
     case updateSecretVersionStage(UpdateSecretVersionStage)
     case deleteSecret(SecretReference, DeletionMode)
     case restoreSecret(SecretReference)
-    /// Adds tags, or replaces the values of those that are there.
+    /// Adds tags, or replaces the values of existing ones.
     case tagResource(SecretReference, [Tag])
     /// Unknown keys are ignored.
     case untagResource(SecretReference, [TagKey])
-    /// Replaces the policy `default`, the only one that can be put.
+    /// Replaces the policy named `default`, the only one that can be written.
     case putResourcePolicy(SecretReference, policy: String)
     case deleteResourcePolicy(SecretReference)
-    /// Moves `LastAccessedDate` of secrets and versions forward to a day; what is gone or was read later is passed over.
+    /// Advances `LastAccessedDate` of secrets and versions to `day`. Skips those that no longer exist or have a later
+    /// date.
     case recordAccess([AccessMark], day: UTCDay)
-    /// Removes a secret whose deletion date has come by the mutation's time; does nothing otherwise.
+    /// Removes a secret whose deletion date has passed at the mutation's time; does nothing otherwise.
     case purgeDeletedSecret(SecretReference)
     indirect case changeSecretKey(ChangeSecretKey)
 }

@@ -144,7 +144,7 @@ extension ByteReader {
         case .putSecretValue:
             let secret = try reference()
             let version = try newVersion()
-            let stages = try optional { reader throws(DecodingFailure) in try reader.labels(max: Limits.labelsPerSecretMax) }
+            let stages = try optional { reader throws(DecodingFailure) in try reader.labels(max: StateLimits.labelsPerSecretMax) }
             return .putSecretValue(PutSecretValue(secret: secret, version: version, stages: stages))
         case .updateSecret: return .updateSecret(try updateSecret())
         case .updateSecretVersionStage:
@@ -156,13 +156,13 @@ extension ByteReader {
         case .tagResource: return .tagResource(try reference(), try tags())
         case .untagResource:
             let secret = try reference()
-            let keys = try list(max: Limits.tagKeysPerRequestMax) { reader throws(DecodingFailure) in try reader.tagKey() }
+            let keys = try list(max: StateLimits.tagKeysPerRequestMax) { reader throws(DecodingFailure) in try reader.tagKey() }
             return .untagResource(secret, keys)
-        case .putResourcePolicy: return .putResourcePolicy(try reference(), policy: try text(max: Limits.policyBytesMax))
+        case .putResourcePolicy: return .putResourcePolicy(try reference(), policy: try text(max: StateLimits.policyBytesMax))
         case .deleteResourcePolicy: return .deleteResourcePolicy(try reference())
         case .recordAccess:
             let day = try day()
-            let marks = try list(max: Limits.accessMarksPerCommandMax) { reader throws(DecodingFailure) in
+            let marks = try list(max: StateLimits.accessMarksPerCommandMax) { reader throws(DecodingFailure) in
                 AccessMark(secret: try reader.reference(), version: try reader.versionID())
             }
             return .recordAccess(marks, day: day)
@@ -173,15 +173,15 @@ extension ByteReader {
 
     package mutating func createSecret() throws(DecodingFailure) -> CreateSecret {
         CreateSecret(
-            secret: try reference(), description: try optionalText(max: Limits.descriptionBytesMax),
-            kmsKeyID: try optionalText(max: Limits.kmsKeyIDBytesMax), tags: try tags(), type: try optionalText(max: Limits.typeBytesMax),
+            secret: try reference(), description: try optionalText(max: StateLimits.descriptionBytesMax),
+            kmsKeyID: try optionalText(max: StateLimits.kmsKeyIDBytesMax), tags: try tags(), type: try optionalText(max: StateLimits.typeBytesMax),
             version: try optional { reader throws(DecodingFailure) in try reader.newVersion() })
     }
 
     mutating func updateSecret() throws(DecodingFailure) -> UpdateSecret {
         UpdateSecret(
-            secret: try reference(), description: try optionalText(max: Limits.descriptionBytesMax),
-            kmsKeyID: try optionalText(max: Limits.kmsKeyIDBytesMax), type: try optionalText(max: Limits.typeBytesMax),
+            secret: try reference(), description: try optionalText(max: StateLimits.descriptionBytesMax),
+            kmsKeyID: try optionalText(max: StateLimits.kmsKeyIDBytesMax), type: try optionalText(max: StateLimits.typeBytesMax),
             version: try optional { reader throws(DecodingFailure) in try reader.newVersion() })
     }
 
@@ -197,9 +197,9 @@ extension ByteReader {
     }
 
     package mutating func encryptedValue() throws(DecodingFailure) -> EncryptedValue {
-        let keyReference = try text(max: Limits.keyReferenceBytesMax, expecting: Keyring.secretsManagerKey)
-        let wrappedDataKey = try take(try count(max: Limits.wrappedDataKeyBytesMax))
-        let ciphertext = try take(try count(max: Limits.ciphertextBytesMax))
+        let keyReference = try text(max: StateLimits.keyReferenceBytesMax, expecting: Keyring.secretsManagerKey)
+        let wrappedDataKey = try take(try count(max: StateLimits.wrappedDataKeyBytesMax))
+        let ciphertext = try take(try count(max: StateLimits.ciphertextBytesMax))
         // One allocation for both.
         var bytes = [UInt8](capacity: wrappedDataKey.count + ciphertext.count)
         bytes.append(contentsOf: wrappedDataKey)
@@ -209,7 +209,7 @@ extension ByteReader {
     }
 
     private mutating func tags() throws(DecodingFailure) -> [Tag] {
-        try list(max: Limits.tagKeysPerRequestMax) { reader throws(DecodingFailure) in try reader.tag() }
+        try list(max: StateLimits.tagKeysPerRequestMax) { reader throws(DecodingFailure) in try reader.tag() }
     }
 
     private mutating func optionalVersionID() throws(DecodingFailure) -> VersionID? {

@@ -1,7 +1,7 @@
 package import ByteCodec
 package import State
 
-/// Why a command or a query about a secret is refused: one case per error of AWS's, with the data that its message needs.
+/// Why a command or a query about a secret is refused: one case per AWS error, with the data that its message needs.
 package enum SecretFailure: Hashable, Sendable {
     // MARK: Existence
 
@@ -14,9 +14,9 @@ package enum SecretFailure: Hashable, Sendable {
 
     // MARK: State
 
-    /// The secret is scheduled for deletion, and the operation is not for such a secret.
+    /// The secret is scheduled for deletion, which the operation does not allow.
     case secretMarkedForDeletion
-    /// A second `DeleteSecret` with a window, in release 0.1.
+    /// A second `DeleteSecret` with a recovery window. Only release 0.1 refuses that.
     case secretAlreadyScheduledForDeletion
     /// `CreateSecret` with the name of a secret that is scheduled for deletion.
     case nameScheduledForDeletion
@@ -25,17 +25,18 @@ package enum SecretFailure: Hashable, Sendable {
 
     // MARK: Semantic checks
 
-    /// The token names an existing version of this secret that has another value.
+    /// The token names an existing version of this secret that has a different value.
     case tokenAlreadyUsed(VersionID, SecretARN)
-    /// A query named a version and a label, and the version does not have it.
+    /// A query named both a version and a label, and the version does not have that label.
     case labelNotOnVersion
     /// `UpdateSecretVersionStage` would take AWSCURRENT away without giving it to another version.
     case currentLabelNotRemovable
     /// `UpdateSecretVersionStage` moves a label that is on `holder` without naming it in `RemoveFromVersionId`.
     case removeFromVersionRequired(StagingLabel, holder: VersionID)
-    /// `RemoveFromVersionId` is not the version that has the label: no version has it, or, in release 0.1, another.
+    /// `RemoveFromVersionId` does not have the label, because no version has it. Release 0.1 also uses this case if
+    /// another version has it.
     case removeFromVersionMismatch(StagingLabel)
-    /// `RemoveFromVersionId` is not the version that has the label: `holder` is.
+    /// `RemoveFromVersionId` does not have the label, because `holder` has it.
     case labelOnOtherVersion(StagingLabel, holder: VersionID)
     /// `UpdateSecretVersionStage` names neither version.
     case labelMoveWithoutVersion
@@ -44,7 +45,7 @@ package enum SecretFailure: Hashable, Sendable {
 
     /// The secret has ``Limits/versionsPerSecretMax`` versions, and none may be dropped yet.
     case tooManyVersions
-    /// More than ``Limits/labelsPerSecretMax`` labels of one's own.
+    /// More than ``Limits/labelsPerSecretMax`` custom labels.
     case tooManyLabels
     /// More than ``Limits/tagsPerSecretMax`` tags.
     case tooManyTags

@@ -1,7 +1,7 @@
 package import ByteCodec
 internal import State
 
-/// The bytes of names, labels and ARNs in commands, outcomes and rows.
+/// Binary encoding of names, labels and ARNs in commands, outcomes and rows.
 extension ByteWriter {
     package mutating func write(_ secret: SecretReference) {
         write(secret.name)
@@ -17,9 +17,9 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    /// - Parameter known: A name that is likely to come. Its text is used again then.
+    /// - Parameter known: The expected name. If it matches, its string is reused to avoid an allocation.
     package mutating func name(expecting known: SecretName? = nil) throws(DecodingFailure) -> SecretName {
-        let text = if let known { try text(max: Limits.nameBytesMax, expecting: known.rawValue) } else { try text(max: Limits.nameBytesMax) }
+        let text = if let known { try text(max: StateLimits.nameBytesMax, expecting: known.rawValue) } else { try text(max: StateLimits.nameBytesMax) }
         guard let name = SecretName(text) else { throw .malformedText }
         return name
     }
@@ -29,13 +29,13 @@ extension ByteReader {
         return suffix
     }
 
-    mutating func label() throws(DecodingFailure) -> StagingLabel { StagingLabel(try text(max: Limits.labelBytesMax)) }
+    mutating func label() throws(DecodingFailure) -> StagingLabel { StagingLabel(try text(max: StateLimits.labelBytesMax)) }
 
     package mutating func labels(max: Int) throws(DecodingFailure) -> [StagingLabel] {
         var ahead = self
         if try ahead.count(max: max) == 1 {
             self = ahead
-            return try label().alone
+            return try label().singletonArray
         }
         return try list(max: max) { reader throws(DecodingFailure) in try reader.label() }
     }
@@ -45,7 +45,7 @@ extension ByteReader {
     }
 
     package mutating func arn() throws(DecodingFailure) -> SecretARN {
-        let scope = ARNScope(partition: try text(max: Limits.regionBytesMax), region: try text(max: Limits.regionBytesMax))
+        let scope = ARNScope(partition: try text(max: StateLimits.regionBytesMax), region: try text(max: StateLimits.regionBytesMax))
         return scope.arn(account: try account(), try reference())
     }
 }

@@ -1,14 +1,14 @@
 internal import Encodings
 internal import State
 
-/// The friendly name of a secret: unique per account, also while the secret is scheduled for deletion.
+/// The friendly name of a secret. It is unique per account, even while the secret is scheduled for deletion.
 package struct SecretName: ByteExactText {
     package let rawValue: String
 
     /// - Parameter text: 1 to 512 of the characters that AWS names in "Invalid name. Must be a valid name containing
     ///   alphanumeric characters, or any of the following: -/_+=.@!"; nil for anything else.
     package init?(_ text: String) {
-        guard (1...Limits.nameBytesMax).contains(text.utf8.count), text.utf8.allSatisfy(Self.isAllowed) else { return nil }
+        guard (1...StateLimits.nameBytesMax).contains(text.utf8.count), text.utf8.allSatisfy(Self.isAllowed) else { return nil }
         rawValue = text
     }
 
@@ -28,16 +28,16 @@ package struct StagingLabel: ByteExactText {
 
     package init(_ text: String) { rawValue = text }
 
-    /// On exactly one version of every secret that has a value.
+    /// Attached to exactly one version of every secret that has a value.
     package static let current = StagingLabel("AWSCURRENT")
-    /// On the version that was current before.
+    /// Attached to the previously current version.
     package static let previous = StagingLabel("AWSPREVIOUS")
-    /// On the version that a rotation is making.
+    /// Attached to the version that a rotation is creating.
     package static let pending = StagingLabel("AWSPENDING")
-    /// The three that have a meaning. Others that begin with AWS are like any label (reference, section 2.7).
-    package static let ofAWS = [current, previous, pending]
+    /// The three labels with special meaning. Other labels that start with AWS are ordinary (reference, section 2.7).
+    package static let builtIn = [current, previous, pending]
 
-    /// The label as the only one of a version. Most versions have one of AWS's: these arrays are made once.
-    var alone: [StagingLabel] { Self.aloneOfAWS.first { $0[0] == self } ?? [self] }
-    private static let aloneOfAWS = ofAWS.map { [$0] }
+    /// An array of just this label. Most versions have a single built-in label, so those arrays are preallocated.
+    var singletonArray: [StagingLabel] { Self.builtInSingletonArrays.first { $0[0] == self } ?? [self] }
+    private static let builtInSingletonArrays = builtIn.map { [$0] }
 }

@@ -2,10 +2,11 @@ package import ByteCodec
 import Crypto
 internal import State
 
-/// The id of a version: the `ClientRequestToken` that made it, verbatim. Any text; nearly always a UUID, whose bits take no allocation.
+/// The ID of a version: the `ClientRequestToken` that created it, verbatim. It can be any text, but is nearly always a
+/// UUID, which is stored without allocating.
 package struct VersionID: ByteExactText {
     private enum Content: Sendable {
-        /// Written with hyphens and in lower case.
+        /// A UUID in canonical form: lower case, with hyphens.
         case uuid(UInt64, UInt64)
         case text(String)
     }
@@ -26,7 +27,7 @@ package struct VersionID: ByteExactText {
         }
     }
 
-    /// Lends the bytes of the text.
+    /// Calls `body` with the ID's UTF-8 bytes.
     func withUTF8<Result>(_ body: (RawSpan) -> Result) -> Result {
         switch content {
         case .text(let text): return body(text.utf8.span.bytes)
@@ -35,7 +36,7 @@ package struct VersionID: ByteExactText {
                 text.initializeMemory(as: UInt8.self, repeating: UInt8(ascii: "-"))
                 for group in 0..<8 {
                     let bits = UInt16(truncatingIfNeeded: (group < 4 ? high : low) >> (48 - 16 * (group % 4)))
-                    text.storeBytes(of: Self.digits(bits).bigEndian, toByteOffset: Self.place(ofGroup: group), as: UInt32.self)
+                    text.storeBytes(of: Self.digits(bits).bigEndian, toByteOffset: Self.offset(ofGroup: group), as: UInt32.self)
                 }
                 return body(UnsafeRawBufferPointer(text).bytes)
             }
@@ -52,12 +53,12 @@ package struct VersionID: ByteExactText {
         return VersionID(high: bits.high & ~0xF000 | 0x4000, low: bits.low >> 2 | 1 << 63)
     }
 
-    /// - Returns: Nil if these bytes are no UUID, or one that is written in another way.
+    /// - Returns: Nil unless the bytes are a UUID in canonical form.
     init?(uuid text: UnsafeRawBufferPointer) {
         guard text.count == 36, [8, 13, 18, 23].allSatisfy({ text[$0] == UInt8(ascii: "-") }) else { return nil }
         var words: (high: UInt64, low: UInt64) = (0, 0)
         for group in 0..<8 {
-            let digits = UInt32(bigEndian: text.loadUnaligned(fromByteOffset: Self.place(ofGroup: group), as: UInt32.self))
+            let digits = UInt32(bigEndian: text.loadUnaligned(fromByteOffset: Self.offset(ofGroup: group), as: UInt32.self))
             let bits = Self.bits(digits)
             guard Self.digits(bits) == digits else { return nil }
             if group < 4 { words.high = words.high << 16 | UInt64(bits) } else { words.low = words.low << 16 | UInt64(bits) }
@@ -65,10 +66,11 @@ package struct VersionID: ByteExactText {
         content = .uuid(words.high, words.low)
     }
 
-    /// Of four digits. Hyphens stand behind 2, 3, 4 and 5 such groups.
-    private static func place(ofGroup group: Int) -> Int { 4 * group + min(max(group - 1, 0), 4) }
+    /// The byte offset of a group of four digits. Hyphens follow the 2nd, 3rd, 4th and 5th groups.
+    private static func offset(ofGroup group: Int) -> Int { 4 * group + min(max(group - 1, 0), 4) }
 
-    /// Four hexadecimal digits, one in each byte. Without a branch: the processor cannot guess which random digits are letters.
+    /// Encodes 16 bits as four hexadecimal digits, one per byte. Branch-free, since the CPU cannot predict which random
+    /// digits are letters.
     private static func digits(_ bits: UInt16) -> UInt32 {
         let pairs = (UInt32(bits) << 8 | UInt32(bits)) & 0x00FF_00FF
         let values = (pairs << 4 | pairs) & 0x0F0F_0F0F
@@ -76,7 +78,7 @@ package struct VersionID: ByteExactText {
         return values + 0x3030_3030 + isLetter * UInt32(UInt8(ascii: "a") - UInt8(ascii: "9") - 1)
     }
 
-    /// The reverse; anything for bytes that are no digits.
+    /// The inverse of `digits`. The result is arbitrary for bytes that are not hexadecimal digits.
     private static func bits(_ digits: UInt32) -> UInt16 {
         let isLetter = digits >> 6 & 0x0101_0101
         let values = ((digits & 0x0F0F_0F0F) + isLetter * 9) & 0x0F0F_0F0F
@@ -104,10 +106,10 @@ extension ByteWriter {
 extension ByteReader {
     package mutating func versionID() throws(DecodingFailure) -> VersionID {
         var ahead = self
-        if let id = VersionID(uuid: try ahead.take(try ahead.count(max: Limits.versionIDBytesMax))) {
+        if let id = VersionID(uuid: try ahead.take(try ahead.count(max: StateLimits.versionIDBytesMax))) {
             self = ahead
             return id
         }
-        return VersionID(try text(max: Limits.versionIDBytesMax))
+        return VersionID(try text(max: StateLimits.versionIDBytesMax))
     }
 }

@@ -3,10 +3,10 @@ package import Crypto
 package import LMDB
 package import State
 
-/// What decides, beside the caller's own policies, who may do something to a secret.
+/// The attributes of a secret that, together with the caller's own policies, determine access to it.
 package struct SecretProtection: Equatable, Sendable {
     package var arn: SecretARN
-    /// The region in which it can be changed.
+    /// The region in which the secret can be changed.
     package var primaryRegion: String
     package var type: String?
     package var tags: [Tag]
@@ -19,7 +19,8 @@ package struct SecretProtection: Equatable, Sendable {
         (self.tags, self.policy, self.rotationFunction) = (tags, policy, rotationFunction)
     }
 
-    /// Of all that can change: the same for as long as a decision about the secret holds. `apply` compares it, so it never changes.
+    /// A hash of the mutable attributes: an authorization decision stays valid for as long as it is unchanged. `apply`
+    /// compares it, so its encoding must never change.
     package var fingerprint: Digest {
         var writer: [UInt8] = []
         writer.write(primaryRegion)
@@ -32,9 +33,10 @@ package struct SecretProtection: Equatable, Sendable {
 }
 
 extension StateStore {
-    /// What policies ask about a secret, and the policy that hangs on it. Nil if there is no such secret.
+    /// Returns a secret's access-control attributes and its resource policy, or nil if there is no such secret.
     ///
-    /// That takes as long to find out: who is refused shall not learn it from the time, so another secret is read then.
+    /// If the secret does not exist, another one is read instead, so that a denied caller cannot tell from the timing
+    /// whether it exists.
     package func protection(of address: SecretAddress) throws -> SecretProtection? {
         try environment.read { txn in
             let found = try record(address.key, in: txn)
@@ -49,14 +51,14 @@ extension StateStore {
         var protection = SecretProtection(
             arn: arn(of: record), primaryRegion: try primaryRegion(of: record, in: txn) ?? scope.region, type: record.type, tags: record.tags ?? [],
             policy: policy.map { String(decoding: $0, as: UTF8.self) }, rotationFunction: nil)
-        for follower in secretFollowers { try follower.complete(&protection, of: record, in: self, txn) }
+        for observer in secretObservers { try observer.addPolicyAttributes(&protection, of: record, in: self, txn) }
         return protection
     }
 
-    /// The region in which the secret can be changed, if that is another one.
+    /// The secret's primary region, if that is not this region.
     package func primaryRegion(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> String? {
-        for follower in secretFollowers {
-            if let region = try follower.primaryRegion(of: record, in: self, txn) { return region }
+        for observer in secretObservers {
+            if let region = try observer.primaryRegion(of: record, in: self, txn) { return region }
         }
         return nil
     }
@@ -70,14 +72,14 @@ extension StateStore {
         return row
     }
 
-    /// Whether any secret has a policy of its own, in the state that everything up to `appliedIndex` has led to.
+    /// Whether any secret has a resource policy, as of the returned `appliedIndex`.
     package func hasResourcePolicies() throws -> (exist: Bool, appliedIndex: UInt64) {
         try environment.read { txn in (try !tables.policies.raw.isEmpty(in: txn), try position(in: txn).appliedIndex) }
     }
 }
 
 extension Transition {
-    /// For ``StateCommand/protection(in:_:)`` of a command that changes a secret of the mutation's account.
+    /// Implements ``StateCommand/resourceFingerprint(in:_:)`` for commands that change a secret of the mutation's account.
     package func protection(ofSecret name: SecretName?, in txn: borrowing WriteTransaction) throws -> Digest? {
         guard let name, let record = try store.record(SecretKey(account: mutation.account, name: name), in: txn) else { return nil }
         return try store.protection(of: record, in: txn).fingerprint

@@ -23,14 +23,14 @@ package struct ListQuery: Sendable {
     package var isDescending = false
     /// `IncludePlannedDeletion`.
     package var includesScheduled = false
-    /// Secrets of the page, at most ``Limits/secretsPerPageMax``.
-    package var limit = Limits.secretsPerPageMax
+    /// Secrets of the page, at most ``StateLimits/secretsPerPageMax``.
+    package var limit = StateLimits.secretsPerPageMax
     /// nil: from the beginning.
     package var cursor: ListCursor?
     /// What the names of all wanted secrets begin with. A list by name then looks at no others.
     package var namePrefix = ""
     /// Records that the page may open while it looks for matches.
-    package var examinedMax = Limits.recordsExaminedPerPageMax
+    package var examinedMax = StateLimits.recordsExaminedPerPageMax
 
     package init(account: AccountID) { self.account = account }
 }
@@ -52,7 +52,7 @@ extension StateStore {
     package func list(_ query: ListQuery, where isIncluded: (SecretRecord) throws -> Bool = { _ in true }) throws -> ListPage {
         try environment.read { txn in
             let prefix = ListKey.prefix(account: query.account, order: query.order)
-            var walk = ListWalk(limit: min(max(query.limit, 1), Limits.secretsPerPageMax), examinedMax: query.examinedMax)
+            var walk = ListWalk(limit: min(max(query.limit, 1), StateLimits.secretsPerPageMax), examinedMax: query.examinedMax)
             // The key of a long name ends in a hash; its first half is the name's.
             let wanted = prefix.array + Array(query.namePrefix.utf8.prefix(query.order == .name ? StateKeys.nameBytesMax / 2 : 0))
             let start: Start<[UInt8]> = query.cursor.map { .after(prefix.array + $0.bytes) } ?? .edge
@@ -63,7 +63,7 @@ extension StateStore {
                 if entry.isScheduled, !query.includesScheduled { return walk.skip(key) }
                 guard walk.mayExamine() else { return .stop }
                 guard var record = try record(row: entry.secret, in: txn) else { throw StoreError.corrupted(table: tables.listing.name) }
-                for follower in secretFollowers { try follower.show(&record, isListed: true, in: self, txn) }
+                for follower in secretObservers { try follower.attachVisibleState(&record, isListed: true, in: self, txn) }
                 return walk.visit(key, try isIncluded(record) ? record : nil)
             }
             return ListPage(records: walk.records, next: walk.next(behind: prefix.count))
@@ -96,7 +96,7 @@ private struct ListWalk {
     }
 
     mutating func skip(_ key: RawSpan) -> Step {
-        guard skipped < Limits.entriesSkippedPerPageMax else {
+        guard skipped < StateLimits.entriesSkippedPerPageMax else {
             hasMore = true
             return .stop
         }
@@ -134,7 +134,7 @@ extension StateStore {
             var (listed, scheduled) = (0, 0)
             try tables.secrets.raw.forEach(in: txn) { key, _ in
                 guard let record = try record(row: key.array, in: txn) else { throw StoreError.corrupted(table: tables.secrets.name) }
-                let (place, value) = (SecretPlace(record), ListKey.value(record).array)
+                let (place, value) = (SecretSortKeys(record), ListKey.value(record).array)
                 for order in SecretOrder.allCases {
                     guard try tables.listing.raw.get(ListKey.key(record, at: place, order: order).span.bytes, in: txn)?.array == value else {
                         throw StateDamage(cause: "the listing lacks \(arn(of: record))")

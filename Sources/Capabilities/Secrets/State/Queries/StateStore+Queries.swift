@@ -14,7 +14,7 @@ extension StateStore {
         try environment.read { txn in
             guard var record = try record(at: address, in: txn) else { return nil }
             if withDeprecated { try loadVersions(into: &record, in: txn) }
-            for follower in secretFollowers { try follower.show(&record, isListed: false, in: self, txn) }
+            for follower in secretObservers { try follower.attachVisibleState(&record, isListed: false, in: self, txn) }
             return record
         }
     }
@@ -67,7 +67,7 @@ extension StateStore {
                 due.append(arn(of: record))
                 return .continue
             }
-            for follower in secretFollowers { due += try follower.dueDeletions(after: start, by: time, limit: limit - due.count, in: self, txn) }
+            for follower in secretObservers { due += try follower.dueDeletions(after: start, by: time, limit: limit - due.count, in: self, txn) }
             return due
         }
     }

@@ -3,7 +3,7 @@ package import Keyring
 import LMDB
 package import State
 
-/// What a read learns of a version, beside its value.
+/// The metadata that a read returns about a version, apart from its value.
 package struct StoredVersion: Equatable, Sendable {
     package var arn: SecretARN
     package var versionID: VersionID
@@ -15,9 +15,9 @@ package struct StoredVersion: Equatable, Sendable {
     package var kmsKeyID: String?
     /// See ``SecretRecord/hasOwnKey``.
     package var hasOwnKey = false
-    /// Of the key that its value is under.
+    /// Identifies the key that the value is encrypted under.
     package var keyReference: String
-    /// Days of the last reads so far, for ``AccessRecorder``.
+    /// The stored last-access days, for ``AccessRecorder``.
     package var secretLastAccessedDay: UTCDay?
     package var versionLastAccessedDay: UTCDay?
 }
@@ -29,21 +29,22 @@ package struct StoredValue: Equatable, Sendable {
 }
 
 extension StateStore {
-    /// The value of a version, for the server's own use.
+    /// Returns the value of a version for the server's own use, without authorization.
     ///
-    /// - Returns: The value, or why there is none, in the order existence, state, version.
+    /// - Returns: The value or a failure. The checks run in this order: the secret's existence, its state, the version.
     package func value(at address: SecretAddress, _ selector: VersionSelector) throws -> Result<StoredValue, StoreFailure> {
         try withValue(
             at: address, selector, isForOwner: true, if: { _ in true }, then: { StoredValue(version: $0, value: EncryptedValue(copying: $1)) })
     }
 
-    /// The same for a client: what GetSecretValue reads. The secret's row is opened once, for the decision and for the answer.
+    /// Reads the value of a version for a client, as GetSecretValue does. The secret's row is decrypted once, for both
+    /// authorization and the response.
     ///
-    /// - Parameters:
-    ///   - isForOwner: If so, a secret without a policy of its own is read without a decision.
-    ///   - isAllowed: Gets what protects the secret in this snapshot; nil if there is no such secret. Until then both cases take
-    ///     as long: see ``protection(of:)``. A secret that is not allowed counts as not found.
-    ///   - body: Gets the value where it lies in the snapshot.
+    /// - Parameter isForOwner: If true, a secret without a resource policy is read without authorization.
+    /// - Parameter isAllowed: Receives the secret's access-control attributes in this snapshot, or nil if there is no
+    ///   such secret. Up to that point both cases take equally long: see ``protection(of:)``. A denied secret is
+    ///   reported as not found.
+    /// - Parameter body: Receives the value in place in the snapshot, without a copy.
     func withValue<Output>(
         at address: SecretAddress, _ selector: VersionSelector, isForOwner: Bool, if isAllowed: (SecretProtection?) -> Bool,
         then body: (StoredVersion, LentValue) -> Output
@@ -55,12 +56,12 @@ extension StateStore {
                 _ = isAllowed(nil)
                 return .failure(.secretNotFound)
             }
-            let isAsked = found.head.key == address.key && (address.suffix == nil || address.suffix == found.head.suffix)
-            if isAsked, isForOwner, try !tables.policies.raw.contains(StateKeys.number(found.head.number).span.bytes, in: txn) {
+            let isRequestedSecret = found.head.key == address.key && (address.suffix == nil || address.suffix == found.head.suffix)
+            if isRequestedSecret, isForOwner, try !tables.policies.raw.contains(StateKeys.number(found.head.number).span.bytes, in: txn) {
                 return try withValue(of: found, selector, in: txn, body)
             }
             let protection = try self.protection(of: found.head, in: txn)
-            guard isAllowed(isAsked ? protection : nil), isAsked else { return .failure(.secretNotFound) }
+            guard isAllowed(isRequestedSecret ? protection : nil), isRequestedSecret else { return .failure(.secretNotFound) }
             return try withValue(of: found, selector, in: txn, body)
         }
     }

@@ -1,15 +1,18 @@
 package import State
 
-/// What a ``SecretFollower`` keeps about a secret in a row of its own, and attaches to the secret's record.
+/// Extra state that a ``SecretObserver`` stores about a secret in its own row, and attaches to the secret's in-memory
+/// record.
 package protocol SecretAnnex: Equatable, Sendable {
-    /// The region of the secret's primary and the refusal of every change here, if this annex makes the secret read-only.
+    /// Set if this annex makes the secret read-only: the secret's primary region, and the error for any change made
+    /// here.
     var readOnly: (region: String, refusal: StoreFailure)? { get }
 }
 
-/// The annexes of one record: at most one of each type. Most records have none, and that takes no allocation.
+/// The annexes of one record, at most one per type. Most records have none, which needs no allocation.
 package struct SecretAnnexes: Equatable, Sendable {
     fileprivate var all: [any SecretAnnex] = []
-    /// Whether the followers were asked for the command that is being applied. An annex that is missing then does not exist.
+    /// Whether the observers have attached their annexes for the command being applied. If so, a missing annex does not
+    /// exist.
     package internal(set) var areAttached = false
 
     package var isEmpty: Bool { all.isEmpty }
@@ -28,11 +31,11 @@ package struct SecretAnnexes: Equatable, Sendable {
 }
 
 extension SecretRecord {
-    /// The region in which the secret can be changed, if that is another one. Known only where followers have attached their annexes.
+    /// The secret's primary region, if that is not this region. Known only once observers have attached their annexes.
     package var primaryRegion: String? { readOnly?.region }
 
     /// Why the secret cannot be changed here, if its primary is in another region.
-    package var refusalOfChanges: StoreFailure? { readOnly?.refusal }
+    package var readOnlyRefusal: StoreFailure? { readOnly?.refusal }
 
     private var readOnly: (region: String, refusal: StoreFailure)? { annexes.all.lazy.compactMap(\.readOnly).first }
 }

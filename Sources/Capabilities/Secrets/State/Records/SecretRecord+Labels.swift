@@ -7,9 +7,9 @@ extension SecretRecord {
     /// - Throws: ``StoreFailure/tooManyLabels``.
     func checkLabelCount(_ level: FeatureLevel) throws(StoreFailure) {
         let count = versions.reduce(0) { count, version in
-            count + (level >= .v0_2 ? version.labels.count { !StagingLabel.ofAWS.contains($0) } : version.labels.count)
+            count + (level >= .v0_2 ? version.labels.count { !StagingLabel.builtIn.contains($0) } : version.labels.count)
         }
-        guard count <= Limits.labelsPerSecretMax else { throw .tooManyLabels }
+        guard count <= StateLimits.labelsPerSecretMax else { throw .tooManyLabels }
     }
 
     package func index(of id: VersionID) -> Int? { versions.firstIndex { $0.id == id } }
@@ -25,7 +25,7 @@ extension SecretRecord {
     /// Puts a label on a version, off the one that had it.
     mutating func attach(_ label: StagingLabel, to index: Int) {
         detach(label)
-        guard versions[index].isLabelled else { return versions[index].labels = label.alone }
+        guard versions[index].isLabelled else { return versions[index].labels = label.singletonArray }
         let place = versions[index].labels.firstIndex { label < $0 } ?? versions[index].labels.endIndex
         versions[index].labels.insert(label, at: place)
     }

@@ -38,7 +38,7 @@ extension SecretRecord {
     /// encrypts again (UpdateSecret `KmsKeyId`).
     mutating func useKMSKey(_ id: String?) {
         kmsKeyID = id
-        for label in StagingLabel.ofAWS {
+        for label in StagingLabel.builtIn {
             if let holder = holder(of: label) { versions[holder].kmsKeyID = id }
         }
     }
@@ -54,7 +54,7 @@ extension SecretRecord {
         for tag in new {
             if let index = tags.firstIndex(where: { $0.key == tag.key }) { tags[index] = tag } else { tags.append(tag) }
         }
-        guard tags.count <= Limits.tagsPerSecretMax else { throw .tooManyTags }
+        guard tags.count <= StateLimits.tagsPerSecretMax else { throw .tooManyTags }
         self.tags = tags
         return tags != before
     }

@@ -38,7 +38,7 @@ package struct SecretRecord: Equatable, Sendable {
     /// Those with labels, and of the others those that were loaded; in the order they were written.
     package var versions: [SecretVersion]
     /// The other versions, which have no labels.
-    package var others = OtherVersions.apart(VersionIndex())
+    package var others = UnlabelledVersions.separateRows(VersionIndex())
     /// What followers have attached of their own rows. No part of this row, and empty where nobody has asked.
     package var annexes = SecretAnnexes()
 

@@ -2,28 +2,31 @@ package import ByteCodec
 import Keyring
 internal import State
 
-/// The encoding of a secret's row, before it is sealed: `format | head | tags | versions with labels | other versions`.
+/// The encoding of a secret's row, before it is sealed: `format | head | tags | labelled versions | unlabelled
+/// versions`.
 ///
-/// From ``FeatureLevel/v0_3`` on, which is format 3, the other versions are in rows of their own (``VersionRow``), and here is what finds them.
+/// From ``FeatureLevel/v0_3`` on (format 3), unlabelled versions have their own rows (``VersionRow``), and this row
+/// holds only their index.
 ///
-/// A read of a value needs the head and one version, so the versions come last and each with labels is preceded by its length:
-/// ``VersionSelection`` passes over the rest without making strings of it.
+/// Reading a value needs only the head and one version. The versions therefore come last, and each labelled one is
+/// length-prefixed, so that ``VersionSelection`` can skip the rest without creating strings.
 extension SecretRecord {
-    static let formatWithVersions: UInt8 = 2
+    static let formatWithInlineVersions: UInt8 = 2
     static let format: UInt8 = 3
-    /// In the byte of the format: ``changeIndex`` follows that byte.
+    /// A bit in the format byte, set if ``changeIndex`` follows that byte.
     fileprivate static let changeIndexFlag: UInt8 = 0x80
 
-    /// Stands before the `KmsKeyId`.
+    /// Precedes the `KmsKeyId`. `name` marks a key ID that resolves to the default key, such as a legacy key ID; `key`
+    /// marks the secret's own KMS key.
     fileprivate enum KeySetting: UInt8 {
         case absent = 0
         case name = 1
         case key = 2
     }
 
-    /// Others that were loaded are written where ``others`` are.
+    /// Unlabelled versions that were loaded into ``versions`` are written back together with ``others``.
     package func encode(to writer: inout some ByteWriter) {
-        let format = if case .apart = others { Self.format } else { Self.formatWithVersions }
+        let format = if case .separateRows = others { Self.format } else { Self.formatWithInlineVersions }
         writer.write(changeIndex == 0 ? format : format | Self.changeIndexFlag)
         if changeIndex != 0 { writer.write(changeIndex) }
         writer.write(number)
@@ -51,42 +54,42 @@ extension SecretRecord {
         }
         switch others {
         case .inRecord(let deprecated): encode(deprecated, to: &writer)
-        case .apart(let index): index.encode(with: versions, to: &writer)
+        case .separateRows(let index): index.encode(with: versions, to: &writer)
         }
     }
 
     private func encode(_ deprecated: [DeprecatedVersion], to writer: inout some ByteWriter) {
         let loaded = versions.filter { !$0.isLabelled }.map { DeprecatedVersion($0) }
-        var former: DeprecatedVersion?
+        var previous: DeprecatedVersion?
         writer.write(list: loaded.isEmpty ? deprecated : (deprecated + loaded).sorted { $0.valueNumber < $1.valueNumber }) {
-            $1.encode(to: &$0, behind: former)
-            former = $1
+            $1.encode(to: &$0, after: previous)
+            previous = $1
         }
     }
 
-    /// - Parameter name: The secret's, if it is known: its text is used again.
-    /// - Throws: ``DecodingFailure`` for bytes that ``encode(to:)`` cannot have made. Never traps.
+    /// - Parameter name: The secret's name, if known. Its string is reused to avoid an allocation.
+    /// - Throws: ``DecodingFailure`` for bytes that ``encode(to:)`` cannot have produced. Never traps.
     package init(decoding bytes: RawSpan, expecting name: SecretName? = nil) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             var record = try reader.recordHead(expecting: name)
-            record.description = try reader.optionalText(max: Limits.descriptionBytesMax)
-            record.type = try reader.optionalText(max: Limits.typeBytesMax)
+            record.description = try reader.optionalText(max: StateLimits.descriptionBytesMax)
+            record.type = try reader.optionalText(max: StateLimits.typeBytesMax)
             record.tags = try reader.optional { reader throws(DecodingFailure) in
-                try reader.list(max: Limits.tagsPerSecretMax) { reader throws(DecodingFailure) in try reader.tag() }
+                try reader.list(max: StateLimits.tagsPerSecretMax) { reader throws(DecodingFailure) in try reader.tag() }
             }
-            let count = try reader.count(max: Limits.labelsPerSecretInAllMax)
-            // Most changes add one.
+            let count = try reader.count(max: StateLimits.totalLabelsPerSecretMax)
+            // Leaves room for the one version that most changes add.
             record.versions.reserveCapacity(count + 1)
             for _ in 0..<count {
                 record.versions.append(
                     try reader.sized(max: SecretVersion.encodedBytesMax) { reader throws(DecodingFailure) in try reader.labelledVersion() })
             }
-            try reader.otherVersions(of: &record)
+            try reader.unlabelledVersions(of: &record)
             return record
         }
     }
 
-    /// The same, without description, type, tags and versions.
+    /// Decodes only the head: everything except description, type, tags and versions.
     init(decodingHead bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             defer { reader.skipRest() }
@@ -98,7 +101,7 @@ extension SecretRecord {
 extension SecretVersion {
     /// Longest encoding: id, all labels, a KMS key id, the author, and less than a hundred bytes of fixed width.
     static let encodedBytesMax =
-        Limits.versionIDBytesMax + Limits.labelsPerSecretInAllMax * (Limits.labelBytesMax + 2) + Limits.kmsKeyIDBytesMax + Limits.authorBytesMax
+        StateLimits.versionIDBytesMax + StateLimits.totalLabelsPerSecretMax * (StateLimits.labelBytesMax + 2) + StateLimits.kmsKeyIDBytesMax + StateLimits.authorBytesMax
         + 128
 
     func encode(to writer: inout some ByteWriter) {
@@ -114,14 +117,14 @@ extension SecretVersion {
 }
 
 extension ByteReader {
-    /// The members before `description`, the rest empty.
+    /// Reads the members before `description`, and leaves the rest empty.
     mutating func recordHead(expecting known: SecretName? = nil) throws(DecodingFailure) -> SecretRecord {
         let first: UInt8 = try number()
         let format = first & ~SecretRecord.changeIndexFlag
         let changeIndex: UInt64 = first == format ? 0 : try number()
-        // One value has one encoding.
+        // Rejects non-canonical encodings, so that each record has exactly one.
         guard first == format || changeIndex != 0 else { throw .unknownValue }
-        guard format == SecretRecord.format || format == SecretRecord.formatWithVersions else { throw .unknownValue }
+        guard format == SecretRecord.format || format == SecretRecord.formatWithInlineVersions else { throw .unknownValue }
         let number: UInt64 = try number()
         let account = try account()
         let name = try name(expecting: known)
@@ -132,25 +135,25 @@ extension ByteReader {
             deletion: try optional { reader throws(DecodingFailure) in
                 SecretRecord.Deletion(requestedAt: try reader.timestamp(), date: try reader.timestamp())
             }, description: nil, kmsKeyID: nil, type: nil, tags: nil, versions: [],
-            others: format == SecretRecord.format ? .apart(VersionIndex()) : .inRecord([]))
-        let setting: SecretRecord.KeySetting = try choice()
-        if setting != .absent { head.kmsKeyID = try text(max: Limits.kmsKeyIDBytesMax) }
+            others: format == SecretRecord.format ? .separateRows(VersionIndex()) : .inRecord([]))
+        let setting: SecretRecord.KeySetting = try enumCase()
+        if setting != .absent { head.kmsKeyID = try text(max: StateLimits.kmsKeyIDBytesMax) }
         head.hasOwnKey = setting == .key
         return head
     }
 
-    mutating func otherVersions(of record: inout SecretRecord) throws(DecodingFailure) {
+    mutating func unlabelledVersions(of record: inout SecretRecord) throws(DecodingFailure) {
         switch record.others {
         case .inRecord: record.others = .inRecord(try deprecatedVersions())
-        case .apart: record.others = .apart(try versionIndex())
+        case .separateRows: record.others = .separateRows(try versionIndex())
         }
     }
 
     private mutating func deprecatedVersions() throws(DecodingFailure) -> [DeprecatedVersion] {
-        var former: DeprecatedVersion?
-        return try list(max: Limits.versionsPerSecretMax) { reader throws(DecodingFailure) in
-            let version = try reader.deprecatedVersion(behind: former)
-            former = version
+        var previous: DeprecatedVersion?
+        return try list(max: StateLimits.versionsPerSecretMax) { reader throws(DecodingFailure) in
+            let version = try reader.deprecatedVersion(after: previous)
+            previous = version
             return version
         }
     }
@@ -163,33 +166,33 @@ extension ByteReader {
 
     mutating func secretVersion() throws(DecodingFailure) -> SecretVersion {
         let id = try versionID()
-        let labels = try labels(max: Limits.labelsPerSecretInAllMax)
+        let labels = try labels(max: StateLimits.totalLabelsPerSecretMax)
         let createdAt = try timestamp()
         let lastAccessedDay = try optional { reader throws(DecodingFailure) in try reader.day() }
         let (kind, expiry, author) = try kindExpiryAndAuthor()
         return SecretVersion(
             id: id, createdAt: createdAt, lastAccessedDay: lastAccessedDay, labels: labels, kind: kind, fingerprint: try digest(),
-            valueNumber: try number(), kmsKeyID: try optionalText(max: Limits.kmsKeyIDBytesMax), expiry: expiry, author: author)
+            valueNumber: try number(), kmsKeyID: try optionalText(max: StateLimits.kmsKeyIDBytesMax), expiry: expiry, author: author)
     }
 }
 
-/// `mark | check | value number | creation | last access | key`, where a key that is the former version's is a byte: most secrets change
-/// their key rarely, and its name may be longer than all the rest.
+/// Encoded as `mark | check | value number | creation | last access | key`. A key ID that equals the previous version's
+/// takes one byte: most secrets rarely change their key, and its ID may be longer than all the rest.
 extension DeprecatedVersion {
     fileprivate enum Key: UInt8 {
         case none = 0
         case text = 1
-        case former = 2
+        case sameAsPrevious = 2
     }
 
-    fileprivate func encode(to writer: inout some ByteWriter, behind former: DeprecatedVersion?) {
+    fileprivate func encode(to writer: inout some ByteWriter, after previous: DeprecatedVersion?) {
         writer.write(mark)
         writer.write(check)
         writer.write(valueNumber)
         writer.write(createdAt)
         writer.write(optional: lastAccessedDay) { $0.write($1) }
         guard let kmsKeyID else { return writer.write(Key.none.rawValue) }
-        guard former?.hasKey(kmsKeyID) != true else { return writer.write(Key.former.rawValue) }
+        guard previous?.hasKey(kmsKeyID) != true else { return writer.write(Key.sameAsPrevious.rawValue) }
         writer.write(Key.text.rawValue)
         writer.write(kmsKeyID)
     }
@@ -198,19 +201,19 @@ extension DeprecatedVersion {
 }
 
 extension ByteReader {
-    fileprivate mutating func deprecatedVersion(behind former: DeprecatedVersion?) throws(DecodingFailure) -> DeprecatedVersion {
+    fileprivate mutating func deprecatedVersion(after previous: DeprecatedVersion?) throws(DecodingFailure) -> DeprecatedVersion {
         var version = DeprecatedVersion(
             mark: try number(), check: try number(), valueNumber: try number(), createdAt: try timestamp(),
             lastAccessedDay: try optional { reader throws(DecodingFailure) in try reader.day() }, kmsKeyID: nil)
         switch DeprecatedVersion.Key(rawValue: try number()) {
         case .none?: break
         case .text?:
-            let id = try text(max: Limits.kmsKeyIDBytesMax)
-            // One value has one encoding.
-            guard former?.hasKey(id) != true else { throw .unknownValue }
+            let id = try text(max: StateLimits.kmsKeyIDBytesMax)
+            // Rejects non-canonical encodings, so that each version has exactly one.
+            guard previous?.hasKey(id) != true else { throw .unknownValue }
             version.kmsKeyID = id
-        case .former?:
-            guard let id = former?.kmsKeyID else { throw .unknownValue }
+        case .sameAsPrevious?:
+            guard let id = previous?.kmsKeyID else { throw .unknownValue }
             version.kmsKeyID = id
         case nil: throw .unknownValue
         }

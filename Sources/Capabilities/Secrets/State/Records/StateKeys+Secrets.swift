@@ -2,18 +2,19 @@ internal import ByteCodec
 internal import Crypto
 package import State
 
-/// The keys of the tables of secrets.
+/// Row keys for the tables that hold secrets.
 extension StateKeys {
-    /// Longest name that is a key as it is. With an account and a sort order before it, a key stays below LMDB's 511 bytes.
+    /// The longest name that is used in a key unchanged. With an account and a sort order before it, the key stays
+    /// below LMDB's limit of 511 bytes.
     static let nameBytesMax = 480
-    /// Marks a name that was cut and hashed: no byte of a name, and above all of them.
-    fileprivate static let hashMark: UInt8 = 0xFF
-    /// How much of a hashed name its key keeps.
-    static let hashedNameStartByteCount = nameBytesMax - Digest.byteCount - 1
+    /// Marks a name that was truncated and hashed. This byte cannot occur in a name, and sorts after all that can.
+    fileprivate static let hashMarker: UInt8 = 0xFF
+    /// How many leading bytes of a hashed name its key keeps.
+    static let hashedNamePrefixByteCount = nameBytesMax - Digest.byteCount - 1
 
-    static func isHashed(name key: UnsafeRawBufferPointer) -> Bool { key.count == nameBytesMax && key[hashedNameStartByteCount] == hashMark }
+    static func isHashed(name key: UnsafeRawBufferPointer) -> Bool { key.count == nameBytesMax && key[hashedNamePrefixByteCount] == hashMarker }
 
-    /// Account, then the name, so that a walk over an account goes by name.
+    /// The account, then the name, so that a scan over an account is in name order.
     static func secret(_ key: SecretKey) -> ShortBytes {
         ShortBytes {
             $0.write(key.account)
@@ -21,7 +22,8 @@ extension StateKeys {
         }
     }
 
-    /// What the keys of all secrets with that start of a name begin with. For a very long start, other keys may begin so, too.
+    /// The key prefix of all secrets whose names start with `prefix`. A very long prefix is truncated, so other keys
+    /// may match too.
     static func secrets(startingWith prefix: ResourceKey) -> [UInt8] {
         ShortBytes { $0.write(prefix.account) }.array + prefix.name.utf8.prefix(nameBytesMax - Digest.byteCount - 1)
     }
@@ -35,13 +37,13 @@ extension StateKeys {
 }
 
 extension ShortBytes {
-    /// The bytes of a name; of one above ``StateKeys/nameBytesMax`` its beginning, a mark, and the hash of the whole. Names that agree in
-    /// the first 447 bytes and are longer than 480 sort among themselves by hash.
+    /// Writes a name. One longer than ``StateKeys/nameBytesMax`` is written as its prefix, a marker, and the hash of
+    /// the whole name. Names longer than 480 bytes that share their first 447 bytes therefore sort by hash.
     fileprivate mutating func write(key name: SecretName) {
         let bytes = name.rawValue.utf8.span.bytes
         guard bytes.byteCount > StateKeys.nameBytesMax else { return write(raw: bytes) }
-        write(raw: bytes.extracting(first: StateKeys.hashedNameStartByteCount))
-        write(StateKeys.hashMark)
+        write(raw: bytes.extracting(first: StateKeys.hashedNamePrefixByteCount))
+        write(StateKeys.hashMarker)
         write(SHA256.hash(bytes))
     }
 }
@@ -58,8 +60,8 @@ package enum SecretOrder: UInt8, CaseIterable, Sendable {
     case name = 4
 }
 
-/// What decides where a secret stands in the listing and among the deletions, beside what never changes.
-package struct SecretPlace: Equatable {
+/// The mutable fields that determine a secret's position in the listing and deletion indexes.
+package struct SecretSortKeys: Equatable {
     package var changedAt: Timestamp
     var lastAccessedDay: UTCDay?
     var deletionDate: Timestamp?
@@ -71,9 +73,10 @@ package struct SecretPlace: Equatable {
     }
 }
 
-/// A row of the listing: one per secret and sort order.
+/// A row of the listing index: one per secret and sort order.
 ///
-/// Key: account, sort order, then the date and the secret's number (which orders equal dates by creation), or the name.
+/// Key: the account, the sort order, then either the name, or the date and the secret's number (which orders equal
+/// dates by creation).
 /// Value: a byte of flags, then the secret's key.
 enum ListKey {
     private static let isScheduledFlag: UInt8 = 1
@@ -85,13 +88,13 @@ enum ListKey {
         }
     }
 
-    /// - Parameter place: Where the secret stands, or stood.
-    static func key(_ record: SecretRecord, at place: SecretPlace, order: SecretOrder) -> ShortBytes {
+    /// - Parameter sortKeys: The secret's current or previous sort keys.
+    static func key(_ record: SecretRecord, at sortKeys: SecretSortKeys, order: SecretOrder) -> ShortBytes {
         var key = prefix(account: record.account, order: order)
         switch order {
         case .created: key.write(record.createdAt)
-        case .changed: key.write(place.changedAt)
-        case .accessed: key.write(place.lastAccessedDay?.start ?? Timestamp(millisecondsSince1970: 0))
+        case .changed: key.write(sortKeys.changedAt)
+        case .accessed: key.write(sortKeys.lastAccessedDay?.start ?? Timestamp(millisecondsSince1970: 0))
         case .name:
             key.write(key: record.name)
             return key
@@ -100,8 +103,8 @@ enum ListKey {
         return key
     }
 
-    /// Whether a secret has the same key at two places.
-    static func isSame(_ a: SecretPlace, _ b: SecretPlace, order: SecretOrder) -> Bool {
+    /// Whether both sets of sort keys produce the same row key for that order.
+    static func isSame(_ a: SecretSortKeys, _ b: SecretSortKeys, order: SecretOrder) -> Bool {
         switch order {
         // Neither ever changes.
         case .created, .name: true
@@ -118,10 +121,10 @@ enum ListKey {
         }
     }
 
-    /// The name in a row's value, as keys have it.
+    /// The name in a row's value, in the form used in keys: a long name is hashed.
     static func name(inValue value: RawSpan) -> [UInt8] { value.withUnsafeBytes { Array($0.dropFirst(1 + MemoryLayout<UInt64>.size)) } }
 
-    /// Whether the secret is scheduled for deletion, and its key; nil if these bytes are no such value.
+    /// Returns whether the secret is scheduled for deletion, and its key; nil if the bytes are malformed.
     static func decode(value: RawSpan) -> (isScheduled: Bool, secret: [UInt8])? {
         value.withUnsafeBytes { bytes in
             guard let flags = bytes.first, flags & ~isScheduledFlag == 0 else { return nil }

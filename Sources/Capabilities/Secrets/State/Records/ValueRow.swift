@@ -4,10 +4,11 @@ package import Keyring
 package import LMDB
 package import State
 
-/// The rows of values: `format | version id | creation | kind | fingerprint | key reference | wrapped data key | ciphertext`.
+/// The row of a value: `format | version id | creation | kind | fingerprint | key reference | wrapped data key |
+/// ciphertext`.
 ///
-/// Not sealed again: the last two are ciphertext that is bound to its place, and what comes before them is in a sealed row as well: that of the
-/// secret, there perhaps as ``DeprecatedVersion/check``, or a ``VersionRow``.
+/// The row is not sealed again. The last two fields are ciphertext that is bound to its secret and version. The fields
+/// before them are also in a sealed row: the secret's (possibly as ``DeprecatedVersion/check``) or a ``VersionRow``.
 package enum ValueRow {
     private static let format: UInt8 = 2
 
@@ -19,7 +20,7 @@ package enum ValueRow {
         writer.write(raw: version.value.ciphertext.span.bytes)
     }
 
-    /// What never changes of a version.
+    /// Writes the immutable fields of a version.
     static func write(_ id: VersionID, _ createdAt: Timestamp, _ kind: ValueKind, _ fingerprint: Digest, to writer: inout some ByteWriter) {
         writer.write(id)
         writer.write(createdAt)
@@ -31,13 +32,13 @@ package enum ValueRow {
         try withValue(in: bytes) { EncryptedValue(copying: $0) }
     }
 
-    /// Lends the value where it lies in the row.
+    /// Calls `body` with the value in place in the row, without a copy.
     static func withValue<Result>(in bytes: RawSpan, _ body: (LentValue) -> Result) throws(DecodingFailure) -> Result {
         let (reference, dataKey) = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             defer { reader.skipRest() }
-            return (try keyReference(&reader), try reader.skipField(max: Limits.wrappedDataKeyBytesMax))
+            return (try keyReference(&reader), try reader.skipField(max: StateLimits.wrappedDataKeyBytesMax))
         }
-        guard bytes.byteCount - dataKey.upperBound <= Limits.ciphertextBytesMax else { throw .limitExceeded }
+        guard bytes.byteCount - dataKey.upperBound <= StateLimits.ciphertextBytesMax else { throw .limitExceeded }
         return bytes.withUnsafeBytes { row in
             let ciphertext = UnsafeRawBufferPointer(rebasing: row[dataKey.upperBound...])
             return body(LentValue(keyReference: reference, wrappedDataKey: UnsafeRawBufferPointer(rebasing: row[dataKey]), ciphertext: ciphertext))
@@ -54,12 +55,12 @@ package enum ValueRow {
     /// Reads from the start of the row.
     private static func keyReference(_ reader: inout ByteReader) throws(DecodingFailure) -> String {
         try reader.expect(format)
-        try reader.skipField(max: Limits.versionIDBytesMax)
+        try reader.skipField(max: StateLimits.versionIDBytesMax)
         _ = try reader.take(MemoryLayout<Int64>.size + MemoryLayout<UInt8>.size + Digest.byteCount)
-        return try reader.text(max: Limits.keyReferenceBytesMax, expecting: Keyring.secretsManagerKey)
+        return try reader.text(max: StateLimits.keyReferenceBytesMax, expecting: Keyring.secretsManagerKey)
     }
 
-    /// The version that the value belongs to, when it has no labels.
+    /// Reconstructs the unlabelled version that the value belongs to.
     static func version(_ deprecated: DeprecatedVersion, decoding bytes: RawSpan) throws(DecodingFailure) -> SecretVersion {
         try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             defer { reader.skipRest() }
@@ -77,17 +78,17 @@ package enum ValueRow {
 extension Transition {
     /// Stores the value of a new version.
     ///
-    /// - Parameter time: When the version was made, if not now.
+    /// - Parameter time: When the version was created. Defaults to the mutation's time.
     package mutating func store(_ version: NewVersion, at number: UInt64, createdAt time: Timestamp? = nil, in txn: inout WriteTransaction)
         throws(LMDBError)
     {
-        memory.encoded.removeAll(keepingCapacity: true)
-        ValueRow.encode(version, at: time ?? mutation.at, to: &memory.encoded)
-        let row = memory.encoded
+        buffers.encoded.removeAll(keepingCapacity: true)
+        ValueRow.encode(version, at: time ?? mutation.at, to: &buffers.encoded)
+        let row = buffers.encoded
         try append(tables.values, key: StateKeys.number(number).span.bytes, value: row.span.bytes, in: &txn)
     }
 
-    /// Stores the value of a version again, with its data key under another key.
+    /// Rewrites the value of a version after its data key has been rewrapped.
     mutating func replaceValue(of version: SecretVersion, by value: EncryptedValue, in txn: inout WriteTransaction) throws(LMDBError) {
         var row = [UInt8](capacity: value.ciphertext.count + 256)
         ValueRow.encode(

@@ -2,12 +2,13 @@ package import ByteCodec
 package import Keyring
 internal import State
 
-extension Limits {
-    /// The ARN of a user with the longest path and name is shorter.
+extension StateLimits {
+    /// Exceeds the ARN of a user with the longest possible path and name.
     package static let authorBytesMax = 1_024
 }
 
-/// Bits in the byte of a version's kind that say what follows it. So a version without both has the bytes of the releases before 0.9.
+/// Flag bits in a version's kind byte that say which fields follow it. A version with neither field is encoded as in
+/// releases before 0.9.
 private let hasExpiryBit: UInt8 = 0x80
 private let hasAuthorBit: UInt8 = 0x40
 
@@ -23,6 +24,6 @@ extension ByteReader {
     package mutating func kindExpiryAndAuthor() throws(DecodingFailure) -> (ValueKind, Expiry?, author: String?) {
         let byte: UInt8 = try number()
         guard let kind = ValueKind(rawValue: byte & ~(hasExpiryBit | hasAuthorBit)) else { throw .unknownValue }
-        return (kind, byte & hasExpiryBit == 0 ? nil : try expiry(), byte & hasAuthorBit == 0 ? nil : try text(max: Limits.authorBytesMax))
+        return (kind, byte & hasExpiryBit == 0 ? nil : try expiry(), byte & hasAuthorBit == 0 ? nil : try text(max: StateLimits.authorBytesMax))
     }
 }

@@ -27,12 +27,12 @@ struct VersionSelection {
     init(decoding bytes: RawSpan, _ selector: VersionSelector, expecting name: SecretName? = nil) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             var selection = VersionSelection(head: try reader.recordHead(expecting: name))
-            if try reader.flag() { try reader.skipField(max: Limits.descriptionBytesMax) }
-            selection.head.type = try reader.optionalText(max: Limits.typeBytesMax)
+            if try reader.flag() { try reader.skipField(max: StateLimits.descriptionBytesMax) }
+            selection.head.type = try reader.optionalText(max: StateLimits.typeBytesMax)
             selection.head.tags = try reader.optional { reader throws(DecodingFailure) in
-                try reader.list(max: Limits.tagsPerSecretMax) { reader throws(DecodingFailure) in try reader.tag() }
+                try reader.list(max: StateLimits.tagsPerSecretMax) { reader throws(DecodingFailure) in try reader.tag() }
             }
-            let count = try reader.count(max: Limits.labelsPerSecretInAllMax)
+            let count = try reader.count(max: StateLimits.totalLabelsPerSecretMax)
             for _ in 0..<count {
                 let length = try reader.count(max: SecretVersion.encodedBytesMax)
                 // Copies of the reader look ahead; the reader itself goes on behind the version in any case.
@@ -43,7 +43,7 @@ struct VersionSelection {
                 }
                 _ = try reader.take(length)
             }
-            if selection.version == nil { try reader.otherVersions(of: &selection.head) } else { reader.skipRest() }
+            if selection.version == nil { try reader.unlabelledVersions(of: &selection.head) } else { reader.skipRest() }
             return selection
         }
     }
@@ -54,11 +54,11 @@ struct VersionSelection {
 extension ByteReader {
     /// Whether the version that begins here is the one asked for.
     fileprivate mutating func isAtVersion(_ selector: VersionSelector) throws(DecodingFailure) -> Bool {
-        if let id = selector.id { return try fieldEquals(id.rawValue, max: Limits.versionIDBytesMax) }
-        try skipField(max: Limits.versionIDBytesMax)
+        if let id = selector.id { return try fieldEquals(id.rawValue, max: StateLimits.versionIDBytesMax) }
+        try skipField(max: StateLimits.versionIDBytesMax)
         let label = (selector.label ?? .current).rawValue
-        let count = try count(max: Limits.labelsPerSecretInAllMax)
-        for _ in 0..<count where try fieldEquals(label, max: Limits.labelBytesMax) { return true }
+        let count = try count(max: StateLimits.totalLabelsPerSecretMax)
+        for _ in 0..<count where try fieldEquals(label, max: StateLimits.labelBytesMax) { return true }
         return false
     }
 

@@ -5,7 +5,7 @@ package import State
 /// UpdateSecretVersionStage, TagResource, UntagResource, PutResourcePolicy, DeleteResourcePolicy, and reads that are remembered.
 extension Transition {
     mutating func updateSecretVersionStage(_ command: UpdateSecretVersionStage, in txn: inout WriteTransaction) throws -> Outcome {
-        for follower in store.secretFollowers {
+        for follower in store.secretObservers {
             if let outcome = try follower.apply(command, in: &self, &txn) { return outcome }
         }
         let level = mutation.level
@@ -16,13 +16,13 @@ extension Transition {
 
     mutating func tagResource(_ secret: SecretReference, _ tags: [Tag], in txn: inout WriteTransaction) throws -> Outcome {
         let outcome = try change(secret, in: &txn) { record throws(StoreFailure) in try record.add(tags) }
-        try protectionChanged(in: &txn)
+        try resourcePolicyOrTagsChanged(in: &txn)
         return outcome
     }
 
     mutating func untagResource(_ secret: SecretReference, _ keys: [TagKey], in txn: inout WriteTransaction) throws -> Outcome {
         let outcome = try change(secret, in: &txn) { $0.removeTags(keys) }
-        try protectionChanged(in: &txn)
+        try resourcePolicyOrTagsChanged(in: &txn)
         return outcome
     }
 
@@ -33,8 +33,8 @@ extension Transition {
         _ secret: SecretReference, with version: VersionID? = nil, in txn: inout WriteTransaction,
         _ body: (inout SecretRecord) throws(StoreFailure) -> Bool
     ) throws -> Outcome {
-        var record = try live(secret, with: version, in: txn)
-        let place = SecretPlace(record)
+        var record = try requireLiveSecret(secret, with: version, in: txn)
+        let place = SecretSortKeys(record)
         guard try body(&record) else { return .secret(arn(record)) }
         record.touch(at: mutation.at)
         try save(&record, replacing: place, in: &txn)
@@ -44,24 +44,24 @@ extension Transition {
     // MARK: Resource policy
 
     mutating func putResourcePolicy(_ policy: String, on secret: SecretReference, in txn: inout WriteTransaction) throws -> Outcome {
-        let record = try live(secret, in: txn)
+        let record = try requireLiveSecret(secret, in: txn)
         try seal(tables.policies, key: StateKeys.number(record.number).span.bytes, plaintext: policy.utf8.span.bytes, in: &txn)
-        try protectionChanged(in: &txn)
+        try resourcePolicyOrTagsChanged(in: &txn)
         return try touch(record, in: &txn)
     }
 
     mutating func deleteResourcePolicy(of secret: SecretReference, in txn: inout WriteTransaction) throws -> Outcome {
-        let record = try live(secret, in: txn)
+        let record = try requireLiveSecret(secret, in: txn)
         let key = StateKeys.number(record.number)
         guard try tables.policies.raw.contains(key.span.bytes, in: txn) else { return .secret(arn(record)) }
         try delete(tables.policies, key: key.span.bytes, in: &txn)
-        try protectionChanged(in: &txn)
+        try resourcePolicyOrTagsChanged(in: &txn)
         return try touch(record, in: &txn)
     }
 
     private mutating func touch(_ found: SecretRecord, in txn: inout WriteTransaction) throws -> Outcome {
         var record = found
-        let place = SecretPlace(record)
+        let place = SecretSortKeys(record)
         record.touch(at: mutation.at)
         try save(&record, replacing: place, in: &txn)
         return .secret(arn(record))
@@ -76,13 +76,13 @@ extension Transition {
             try store.load(mark.version, into: &record, in: txn)
             guard let index = record.index(of: mark.version) else { continue }
             let days = (record.lastAccessedDay, record.versions[index].lastAccessedDay)
-            let place = SecretPlace(record)
+            let place = SecretSortKeys(record)
             record.lastAccessedDay = day.later(than: days.0)
             record.versions[index].lastAccessedDay = day.later(than: days.1)
             guard (record.lastAccessedDay, record.versions[index].lastAccessedDay) != days else { continue }
             try save(&record, replacing: place, in: &txn)
             guard record.lastAccessedDay != days.0 else { continue }
-            for follower in store.secretFollowers { try follower.wasRead(record, on: day, in: &self, &txn) }
+            for follower in store.secretObservers { try follower.wasRead(record, on: day, in: &self, &txn) }
         }
         return .done
     }

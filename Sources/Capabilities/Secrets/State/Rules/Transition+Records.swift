@@ -2,46 +2,47 @@ import ByteCodec
 package import LMDB
 package import State
 
-/// Records and the rows that hang on them.
+/// Loads and stores secret records and their dependent rows.
 extension Transition {
-    /// The secret that a command names: of this name, and with this ARN.
+    /// Loads the secret that a command is about to change. Both its name and its ARN suffix must match.
     ///
-    /// - Throws: ``StoreFailure/secretNotFound``, also when the name was deleted and made again since the proposer looked;
-    ///   the refusal of a ``SecretFollower``, as the secret is about to be changed.
-    mutating func existing(_ reference: SecretReference, in txn: borrowing WriteTransaction) throws -> SecretRecord {
-        guard let record = try changeable(reference, in: txn) else { throw StoreFailure.secretNotFound }
+    /// - Throws: ``StoreFailure/secretNotFound``, also if the name was deleted and recreated since the proposer read
+    ///   it; or the refusal of a ``SecretObserver``.
+    mutating func requireSecret(_ reference: SecretReference, in txn: borrowing WriteTransaction) throws -> SecretRecord {
+        guard let record = try findSecretForChange(reference, in: txn) else { throw StoreFailure.secretNotFound }
         return record
     }
 
-    /// The same; nil if it is not there.
-    mutating func changeable(_ reference: SecretReference, in txn: borrowing WriteTransaction) throws -> SecretRecord? {
+    /// Like ``requireSecret(_:in:)``, but returns nil if the secret does not exist.
+    mutating func findSecretForChange(_ reference: SecretReference, in txn: borrowing WriteTransaction) throws -> SecretRecord? {
         guard var record = try find(reference, in: txn) else { return nil }
         try prepareChange(of: &record, in: txn)
         return record
     }
 
-    /// - Throws: The refusal of a ``SecretFollower``.
+    /// - Throws: The refusal of a ``SecretObserver``.
     mutating func prepareChange(of record: inout SecretRecord, in txn: borrowing WriteTransaction) throws {
         try attachAnnexes(to: &record, in: txn)
-        for follower in store.secretFollowers { try follower.checkChange(of: record, in: self, txn) }
+        for observer in store.secretObservers { try observer.checkChange(of: record, in: self, txn) }
     }
 
-    /// For a record that is going to be changed and stored.
+    /// Lets the observers attach their state to a record that is about to be changed and stored.
     package mutating func attachAnnexes(to record: inout SecretRecord, in txn: borrowing WriteTransaction) throws {
-        for follower in store.secretFollowers { try follower.attach(to: &record, in: &self, txn) }
+        for observer in store.secretObservers { try observer.attach(to: &record, in: &self, txn) }
         record.annexes.areAttached = true
     }
 
-    /// The secret that a command names, which must not be scheduled for deletion. Existence is checked before state.
-    package mutating func live(_ reference: SecretReference, in txn: borrowing WriteTransaction) throws -> SecretRecord {
-        let record = try existing(reference, in: txn)
+    /// Loads the secret that a command names, which must not be scheduled for deletion. Existence is checked before
+    /// state.
+    package mutating func requireLiveSecret(_ reference: SecretReference, in txn: borrowing WriteTransaction) throws -> SecretRecord {
+        let record = try requireSecret(reference, in: txn)
         guard record.deletion == nil else { throw StoreFailure.secretMarkedForDeletion }
         return record
     }
 
-    /// The same, with the version of that id, if there is one, whether it has labels or not.
-    mutating func live(_ reference: SecretReference, with version: VersionID?, in txn: borrowing WriteTransaction) throws -> SecretRecord {
-        var record = try live(reference, in: txn)
+    /// Also loads the version with that ID, labelled or not, if it exists.
+    mutating func requireLiveSecret(_ reference: SecretReference, with version: VersionID?, in txn: borrowing WriteTransaction) throws -> SecretRecord {
+        var record = try requireLiveSecret(reference, in: txn)
         if let version { try store.load(version, into: &record, in: txn) }
         return record
     }
@@ -56,60 +57,61 @@ extension Transition {
     }
 
     package mutating func find(_ key: SecretKey, in txn: borrowing WriteTransaction) throws -> SecretRecord? {
-        try store.record(key, in: txn, opening: &memory.opened)
+        try store.record(key, in: txn, opening: &buffers.opened)
     }
 
     package func arn(_ record: SecretRecord) -> SecretARN { store.scope.arn(account: record.account, record.reference) }
 
-    /// Stores a record and moves its rows in the indexes. If the secret has changed, and was not only read, its followers hear of it.
+    /// Stores a record and updates its index rows. Notifies the observers if the secret was changed, and not just read.
     ///
-    /// - Parameter old: Where the secret stood when it was loaded; nil for a new one.
-    package mutating func save(_ record: inout SecretRecord, replacing old: SecretPlace?, in txn: inout WriteTransaction) throws {
+    /// - Parameter old: The secret's sort keys when it was loaded; nil for a new secret.
+    package mutating func save(_ record: inout SecretRecord, replacing old: SecretSortKeys?, in txn: inout WriteTransaction) throws {
         try saveVersions(of: &record, in: &txn)
         if old?.changedAt != record.changedAt, try tracksChanges(in: txn) {
             record.changeIndex = index
-            store.changeFeed.note(record.key.resource, at: index)
+            store.changeFeed.recordChange(record.key.resource, at: index)
         }
         let key = StateKeys.secret(record.key)
         try seal(tables.secrets, key: key.span.bytes, in: &txn) { record.encode(to: &$0) }
-        try noteExpiry(of: record, at: key.span.bytes, in: &txn)
-        let new = SecretPlace(record)
-        try list(record, at: new, replacing: old, in: &txn)
-        try moveDeletion(of: record, from: old?.deletionDate, to: new.deletionDate, in: &txn)
+        try updateExpiryIndex(of: record, at: key.span.bytes, in: &txn)
+        let new = SecretSortKeys(record)
+        try updateListing(record, at: new, replacing: old, in: &txn)
+        try updateDeletionIndex(of: record, from: old?.deletionDate, to: new.deletionDate, in: &txn)
         guard let old, old.changedAt != new.changedAt else { return }
-        for follower in store.secretFollowers { try follower.changed(record, in: &self, &txn) }
+        for observer in store.secretObservers { try observer.didChange(record, in: &self, &txn) }
     }
 
-    /// Moves the rows of the listing whose place or content changed: after most changes, the one that sorts by the time of the last.
-    private mutating func list(_ record: SecretRecord, at new: SecretPlace, replacing old: SecretPlace?, in txn: inout WriteTransaction) throws {
+    /// Updates the listing rows whose key or content changed. After most changes that is only the row sorted by time of
+    /// last change.
+    private mutating func updateListing(_ record: SecretRecord, at new: SecretSortKeys, replacing old: SecretSortKeys?, in txn: inout WriteTransaction) throws {
         let value = ListKey.value(record)
         for order in SecretOrder.allCases {
             if let old {
-                let isInPlace = ListKey.isSame(old, new, order: order)
-                if isInPlace, (old.deletionDate == nil) == (new.deletionDate == nil) { continue }
-                if !isInPlace { try delete(tables.listing, key: ListKey.key(record, at: old, order: order).span.bytes, in: &txn) }
+                let isKeyUnchanged = ListKey.isSame(old, new, order: order)
+                if isKeyUnchanged, (old.deletionDate == nil) == (new.deletionDate == nil) { continue }
+                if !isKeyUnchanged { try delete(tables.listing, key: ListKey.key(record, at: old, order: order).span.bytes, in: &txn) }
             }
             try put(tables.listing, key: ListKey.key(record, at: new, order: order).span.bytes, value: value.span.bytes, in: &txn)
         }
     }
 
-    /// Removes a secret: record, index rows, policy, the rows of followers, and all of every version.
+    /// Removes a secret: its record, index rows, policy, the observers' rows, and all versions with their values.
     ///
-    /// - Parameter keepingVersions: Leaves the rows of the versions to the caller.
+    /// - Parameter keepingVersions: If true, the caller is responsible for the versions' rows.
     package mutating func remove(_ record: SecretRecord, keepingVersions: Bool = false, in txn: inout WriteTransaction) throws {
         try rememberRemoval(of: record, in: &txn)
-        let place = SecretPlace(record)
+        let sortKeys = SecretSortKeys(record)
         for table in [tables.secrets, tables.dated] { try delete(table, key: StateKeys.secret(record.key).span.bytes, in: &txn) }
-        for order in SecretOrder.allCases { try delete(tables.listing, key: ListKey.key(record, at: place, order: order).span.bytes, in: &txn) }
-        try moveDeletion(of: record, from: place.deletionDate, to: nil, in: &txn)
+        for order in SecretOrder.allCases { try delete(tables.listing, key: ListKey.key(record, at: sortKeys, order: order).span.bytes, in: &txn) }
+        try updateDeletionIndex(of: record, from: sortKeys.deletionDate, to: nil, in: &txn)
         try delete(tables.policies, key: StateKeys.number(record.number).span.bytes, in: &txn)
-        for follower in store.secretFollowers.reversed() { try follower.removed(record, in: &self, &txn) }
+        for observer in store.secretObservers.reversed() { try observer.didRemove(record, in: &self, &txn) }
         guard !keepingVersions else { return }
         for version in record.versions { try remove(version, in: &txn) }
         switch record.others {
         case .inRecord(let versions):
             for version in versions { try delete(tables.values, key: StateKeys.number(version.valueNumber).span.bytes, in: &txn) }
-        case .apart(let index):
+        case .separateRows(let index):
             for entry in index.entries {
                 try delete(tables.values, key: StateKeys.number(entry.valueNumber).span.bytes, in: &txn)
                 try delete(tables.versions, key: StateKeys.number(entry.rowNumber).span.bytes, in: &txn)
@@ -117,7 +119,7 @@ extension Transition {
         }
     }
 
-    private mutating func moveDeletion(
+    private mutating func updateDeletionIndex(
         of record: SecretRecord, from old: Timestamp?, to new: Timestamp?, in txn: inout WriteTransaction
     ) throws {
         guard old != new else { return }

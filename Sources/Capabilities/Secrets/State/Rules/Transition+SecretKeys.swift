@@ -4,26 +4,27 @@ package import Keyring
 package import LMDB
 package import State
 
-/// Which KMS key a secret is under.
+/// Rules for the KMS key that a secret is encrypted under.
 extension Transition {
-    /// Looks up what the secret has just got as its `KmsKeyId`: see ``SecretRecord/hasOwnKey``.
+    /// Resolves the `KmsKeyId` that the secret has just been given, and sets ``SecretRecord/hasOwnKey``.
     package func bindKey(of record: inout SecretRecord, in txn: borrowing WriteTransaction) throws {
         record.hasOwnKey = false
         guard let id = try namedKey(of: record, in: txn), !id.isDefault else { return }
         record.hasOwnKey = try store.key(id, in: txn) != nil
     }
 
-    /// Refuses what was encrypted under another key than the secret has by now.
+    /// Refuses a value that was encrypted under a different key than the secret has now.
     func checkKey(_ reference: String, isOf record: borrowing SecretRecord, in txn: borrowing WriteTransaction) throws {
-        if record.hasOwnKey, let name = record.kmsKeyID, KeyGeneration.isKey(of: reference, spelledBy: name) { return }
+        if record.hasOwnKey, let name = record.kmsKeyID, KeyGeneration.isKey(of: reference, namedBy: name) { return }
         let used = KeyGeneration(reference: reference)?.key
         guard record.hasOwnKey == (used != nil) else { throw StoreFailure.accessChanged }
         if let used, try namedKey(of: record, in: txn) != used { throw StoreFailure.accessChanged }
     }
 
-    /// A request that names its own key repeats no version of another KMS key. Else it could test a guess at a value whose key is closed to it.
-    func checkRepetition(_ new: NewVersion?, of record: SecretRecord, in txn: borrowing WriteTransaction) throws {
-        guard let new, let made = record.version(new.id), let value = try store.encryptedValue(of: made, in: txn),
+    /// A request that names its own key is not accepted as a retry of a version under another KMS key. Otherwise a
+    /// caller could test guesses at a value whose key it may not use.
+    func checkRetryUsesSameKey(_ new: NewVersion?, of record: SecretRecord, in txn: borrowing WriteTransaction) throws {
+        guard let new, let existing = record.version(new.id), let value = try store.encryptedValue(of: existing, in: txn),
             let key = KeyGeneration(reference: value.keyReference)?.key, key != KeyGeneration(reference: new.value.keyReference)?.key
         else { return }
         throw StoreFailure.tokenAlreadyUsed(new.id, arn(record))
@@ -35,35 +36,36 @@ extension Transition {
     }
 
     mutating func changeSecretKey(_ command: ChangeSecretKey, in txn: inout WriteTransaction) throws -> Outcome {
-        var record = try live(command.update.secret, with: command.update.version?.id, in: txn)
-        try checkRepetition(command.update.version, of: record, in: txn)
-        if let outcome = try repeated(command.update, record) { return outcome }
+        var record = try requireLiveSecret(command.update.secret, with: command.update.version?.id, in: txn)
+        try checkRetryUsesSameKey(command.update.version, of: record, in: txn)
+        if let outcome = try outcomeOfRepeatedUpdate(command.update, record) { return outcome }
         record.kmsKeyID = command.update.kmsKeyID?.nonEmpty
         try bindKey(of: &record, in: txn)
-        guard record.hasOwnKey || DefaultKey.isMeant(by: record.kmsKeyID), command.changedAt ?? record.changedAt == record.changedAt else {
+        guard record.hasOwnKey || DefaultKey.isIdentified(by: record.kmsKeyID), command.changedAt ?? record.changedAt == record.changedAt else {
             throw StoreFailure.accessChanged
         }
-        var moved: [(SecretVersion, ChangeSecretKey.Move)] = []
-        for move in command.moves {
-            try checkKey(move.keyReference, isOf: record, in: txn)
-            guard let place = record.versions.firstIndex(where: { $0.id == move.version }) else { throw StoreFailure.accessChanged }
-            record.versions[place].kmsKeyID = nil
-            moved.append((record.versions[place], move))
+        var rewrapped: [(SecretVersion, ChangeSecretKey.RewrappedKey)] = []
+        for rewrappedKey in command.rewrappedKeys {
+            try checkKey(rewrappedKey.keyReference, isOf: record, in: txn)
+            guard let versionIndex = record.versions.firstIndex(where: { $0.id == rewrappedKey.version }) else { throw StoreFailure.accessChanged }
+            record.versions[versionIndex].kmsKeyID = nil
+            rewrapped.append((record.versions[versionIndex], rewrappedKey))
         }
         let outcome = try update(record, by: command.update, in: &txn)
-        for (version, move) in moved { try make(move, of: version, in: &txn) }
+        for (version, rewrappedKey) in rewrapped { try replaceDataKey(rewrappedKey, of: version, in: &txn) }
         return outcome
     }
 
-    private mutating func make(_ move: ChangeSecretKey.Move, of version: SecretVersion, in txn: inout WriteTransaction) throws {
+    private mutating func replaceDataKey(_ rewrappedKey: ChangeSecretKey.RewrappedKey, of version: SecretVersion, in txn: inout WriteTransaction) throws {
         guard var value = try store.encryptedValue(of: version, in: txn) else { return }
-        (value.keyReference, value.wrappedDataKey) = (move.keyReference, move.wrappedDataKey[...])
+        (value.keyReference, value.wrappedDataKey) = (rewrappedKey.keyReference, rewrappedKey.wrappedDataKey[...])
         try replaceValue(of: version, by: value, in: &txn)
     }
 }
 
 extension StateStore {
-    /// The key that a version is under; nil for the default key, and for a version that is gone.
+    /// Returns the key that a version is encrypted under; nil for the default key, and for a version that no longer
+    /// exists.
     package func keyID(of version: SecretVersion) throws -> KeyID? {
         try environment.read { txn in try encryptedValue(of: version, in: txn).flatMap { KeyGeneration(reference: $0.keyReference)?.key } }
     }

@@ -8,13 +8,13 @@ extension Transition {
     package mutating func createSecret(_ command: CreateSecret, in txn: inout WriteTransaction) throws -> Outcome {
         if var existing = try find(command.secret.name, in: txn) {
             if let new = command.version { try store.load(new.id, into: &existing, in: txn) }
-            return try repeated(command, existing, in: txn)
+            return try outcomeOfRepeatedCreate(command, existing, in: txn)
         }
         var record = SecretRecord(
             number: position.nextResourceNumber, account: mutation.account, name: command.secret.name, suffix: command.secret.suffix,
             createdAt: mutation.at, changedAt: mutation.at, lastAccessedDay: nil, deletion: nil, description: command.description?.nonEmpty,
             kmsKeyID: command.kmsKeyID?.nonEmpty, type: command.type?.nonEmpty, tags: nil, versions: [],
-            others: try store.level(in: txn) >= .v0_3 ? .apart(VersionIndex()) : .inRecord([]))
+            others: try store.level(in: txn) >= .v0_3 ? .separateRows(VersionIndex()) : .inRecord([]))
         _ = try record.add(command.tags)
         try bindKey(of: &record, in: txn)
         guard let version = command.version else {
@@ -35,48 +35,49 @@ extension Transition {
         try save(&record, replacing: nil, in: &txn)
     }
 
-    /// A creation of a name that exists: a repetition of the request that made one of its versions, or an error (reference, 3.1).
-    private func repeated(_ command: CreateSecret, _ existing: SecretRecord, in txn: borrowing WriteTransaction) throws -> Outcome {
+    /// Handles CreateSecret for a name that already exists: either a retry of the request that created one of its
+    /// versions, or an error (reference, 3.1).
+    private func outcomeOfRepeatedCreate(_ command: CreateSecret, _ existing: SecretRecord, in txn: borrowing WriteTransaction) throws -> Outcome {
         guard existing.deletion == nil else { throw StoreFailure.nameScheduledForDeletion }
-        try checkRepetition(command.version, of: existing, in: txn)
-        guard let new = command.version, let made = try existing.version(madeBy: new, in: store.scope) else {
+        try checkRetryUsesSameKey(command.version, of: existing, in: txn)
+        guard let new = command.version, let original = try existing.version(madeBy: new, in: store.scope) else {
             throw StoreFailure.secretAlreadyExists(existing.name)
         }
-        return .version(arn(existing), made.id, stages: made.labels)
+        return .version(arn(existing), original.id, stages: original.labels)
     }
 
     mutating func putSecretValue(_ command: PutSecretValue, in txn: inout WriteTransaction) throws -> Outcome {
         guard var record = try find(command.secret.name, in: txn) else { throw StoreFailure.secretNotFound }
-        // Before every other refusal, as for the commands whose permit the kernel checks.
-        if let known = mutation.permit?.protection, try store.protection(of: record, in: txn).fingerprint != known {
+        // The permit is checked before any other refusal, as it is for the commands whose permit the kernel checks.
+        if let known = mutation.permit?.resourceFingerprint, try store.protection(of: record, in: txn).fingerprint != known {
             throw StoreFailure.accessChanged
         }
         guard record.suffix == command.secret.suffix else { throw StoreFailure.secretNotFound }
         try prepareChange(of: &record, in: txn)
         guard record.deletion == nil else { throw StoreFailure.secretMarkedForDeletion }
         try store.load(command.version.id, into: &record, in: txn)
-        if let made = try record.version(madeBy: command.version, in: store.scope) { return .version(arn(record), made.id, stages: made.labels) }
+        if let original = try record.version(madeBy: command.version, in: store.scope) { return .version(arn(record), original.id, stages: original.labels) }
         return try write(command.version, stages: command.stages, to: record, in: &txn)
     }
 
     mutating func updateSecret(_ command: UpdateSecret, in txn: inout WriteTransaction) throws -> Outcome {
-        var record = try live(command.secret, with: command.version?.id, in: txn)
-        if let outcome = try repeated(command, record) { return outcome }
+        var record = try requireLiveSecret(command.secret, with: command.version?.id, in: txn)
+        if let outcome = try outcomeOfRepeatedUpdate(command, record) { return outcome }
         if let kmsKeyID = command.kmsKeyID {
-            // Its proposer did not know that there are versions to move: see ``ChangeSecretKey``.
+            // The proposer did not know that the secret has versions to rewrap: see ``ChangeSecretKey``.
             guard !record.hasOwnKey else { throw StoreFailure.accessChanged }
             record.useKMSKey(kmsKeyID.nonEmpty)
         }
         return try update(record, by: command, in: &txn)
     }
 
-    /// The answer to an update that has made its version before.
-    func repeated(_ command: UpdateSecret, _ record: SecretRecord) throws(StoreFailure) -> Outcome? {
-        guard let new = command.version, let made = try record.version(madeBy: new, in: store.scope) else { return nil }
-        return .version(arn(record), made.id, stages: made.labels)
+    /// Returns the original outcome if this update is a retry that has already created its version; otherwise nil.
+    func outcomeOfRepeatedUpdate(_ command: UpdateSecret, _ record: SecretRecord) throws(StoreFailure) -> Outcome? {
+        guard let new = command.version, let original = try record.version(madeBy: new, in: store.scope) else { return nil }
+        return .version(arn(record), original.id, stages: original.labels)
     }
 
-    /// All of an update but its key, which the record has already.
+    /// Applies all of an update except the key change, which the caller has already made to the record.
     mutating func update(_ changed: SecretRecord, by command: UpdateSecret, in txn: inout WriteTransaction) throws -> Outcome {
         var record = changed
         if let description = command.description { record.description = description.nonEmpty }
@@ -84,37 +85,39 @@ extension Transition {
         if let version = command.version { return try write(version, stages: nil, to: record, in: &txn) }
         let isEmpty = command.description == nil && command.kmsKeyID == nil && command.type == nil
         guard !isEmpty else { return .secret(arn(record)) }
-        let place = SecretPlace(record)
+        let sortKeys = SecretSortKeys(record)
         record.touch(at: mutation.at)
-        try save(&record, replacing: place, in: &txn)
+        try save(&record, replacing: sortKeys, in: &txn)
         return .secret(arn(record))
     }
 
-    /// Adds a version to a record that may have been changed already, though not its place, and stores both.
+    /// Adds a version to a record, and stores both. The record may already have other changes, but not to its sort
+    /// keys.
     private mutating func write(
         _ version: NewVersion, stages: [StagingLabel]?, to changed: consuming SecretRecord, in txn: inout WriteTransaction
     ) throws -> Outcome {
         var record = changed
-        let place = SecretPlace(record)
+        let sortKeys = SecretSortKeys(record)
         try checkKey(version.value.keyReference, isOf: record, in: txn)
-        let dropped = try makeRoom(in: &record, in: txn)
+        let dropped = try evictOldVersions(in: &record, in: txn)
         try record.add(version, stages: stages, valueNumber: nextValueNumber, at: mutation.at, mutation.level)
         record.touch(at: mutation.at)
         let number = takeValueNumber()
         for version in dropped { try remove(version, in: &txn) }
-        try save(&record, replacing: place, in: &txn)
+        try save(&record, replacing: sortKeys, in: &txn)
         try store(version, at: number, in: &txn)
         return .version(arn(record), version.id, stages: record.version(version.id)?.labels ?? [])
     }
 }
 
 extension Transition {
-    /// Takes out of the record what goes so that one more version fits: the oldest without labels, of more than a day (reference, section 2.5).
-    package func makeRoom(in record: inout SecretRecord, in txn: borrowing WriteTransaction) throws -> [SecretVersion] {
+    /// Removes versions from the record until one more fits, and returns them. It picks the oldest unlabelled versions
+    /// that are at least a day old (reference, section 2.5).
+    package func evictOldVersions(in record: inout SecretRecord, in txn: borrowing WriteTransaction) throws -> [SecretVersion] {
         var dropped: [SecretVersion] = []
-        while record.versions.count + record.others.count >= Limits.versionsPerSecretMax {
+        while record.versions.count + record.others.count >= StateLimits.versionsPerSecretMax {
             try store.loadOldest(removableAt: mutation.at, into: &record, in: txn)
-            guard let oldest = record.versions.firstIndex(where: { !$0.isLabelled && $0.createdAt.isOldEnough(at: mutation.at) }) else {
+            guard let oldest = record.versions.firstIndex(where: { !$0.isLabelled && $0.createdAt.isOldEnoughToEvict(at: mutation.at) }) else {
                 throw StoreFailure.tooManyVersions
             }
             dropped.append(record.versions.remove(at: oldest))

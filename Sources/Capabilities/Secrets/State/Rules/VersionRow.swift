@@ -3,10 +3,11 @@ import Keyring
 package import LMDB
 import State
 
-/// The row of a version that has lost its last label, in the table `versions`, from ``FeatureLevel/v0_3`` on: `format | version`, sealed.
+/// The row of a version that has lost its last label, in the `versions` table, from ``FeatureLevel/v0_3`` on: `format |
+/// version`, sealed.
 ///
-/// Its key is the next number when that happens. So new rows stand at the end of the table, and a commit writes few pages of them, whichever secrets
-/// they are of. The row of the secret tells which are its own: ``VersionIndex``.
+/// Its key is the next free number at that time. New rows thus go to the end of the table, and a commit writes few
+/// pages, whichever secrets they belong to. A secret's row lists its version rows in a ``VersionIndex``.
 enum VersionRow {
     private static let format: UInt8 = 1
 
@@ -25,37 +26,37 @@ enum VersionRow {
     }
 }
 
-/// Versions without labels, in either layout.
+/// Loads unlabelled versions, from either layout.
 extension StateStore {
-    /// Loads the version of that id into a record, if it is one without labels.
+    /// Loads the version with that ID into the record, if it is an unlabelled one.
     package func load(_ id: VersionID, into record: inout SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws {
-        guard record.others.mayHave(id), record.version(id) == nil else { return }
+        guard record.others.mayContain(id), record.version(id) == nil else { return }
         let mark = id.mark
         switch record.others {
         case .inRecord(let versions):
-            for (place, other) in versions.enumerated() where other.mark == mark {
+            for (position, other) in versions.enumerated() where other.mark == mark {
                 let version = try version(other, in: txn)
-                if version.id == id { return record.take(version, at: place) }
+                if version.id == id { return record.insertLoaded(version, at: position) }
             }
-        case .apart(let index):
-            for (place, entry) in index.entries.enumerated() where entry.mark == UInt16(mark >> 16) {
+        case .separateRows(let index):
+            for (position, entry) in index.entries.enumerated() where entry.mark == UInt16(mark >> 16) {
                 let version = try version(entry, in: txn)
-                if version.id == id { return record.take(version, at: place) }
+                if version.id == id { return record.insertLoaded(version, at: position) }
             }
         }
     }
 
-    /// Loads the oldest version that may make room at that time, if there is one.
+    /// Loads the oldest version that may be evicted at that time, if there is one.
     func loadOldest(removableAt time: Timestamp, into record: inout SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws {
         switch record.others {
         case .inRecord(let versions):
-            guard let place = versions.firstIndex(where: { $0.createdAt.isOldEnough(at: time) }) else { return }
-            record.take(try version(versions[place], in: txn), at: place)
-        case .apart(let index):
-            // They stand in the order in which they lost their labels.
-            for (place, entry) in index.entries.enumerated().sorted(by: { $0.element.valueNumber < $1.element.valueNumber }) {
+            guard let position = versions.firstIndex(where: { $0.createdAt.isOldEnoughToEvict(at: time) }) else { return }
+            record.insertLoaded(try version(versions[position], in: txn), at: position)
+        case .separateRows(let index):
+            // The entries are in the order in which they lost their labels, so they must be sorted by age.
+            for (position, entry) in index.entries.enumerated().sorted(by: { $0.element.valueNumber < $1.element.valueNumber }) {
                 let version = try version(entry, in: txn)
-                if version.createdAt.isOldEnough(at: time) { return record.take(version, at: place) }
+                if version.createdAt.isOldEnoughToEvict(at: time) { return record.insertLoaded(version, at: position) }
             }
         }
     }
@@ -66,9 +67,9 @@ extension StateStore {
         case .inRecord(let versions):
             record.versions += try versions.map { try version($0, in: txn) }
             record.others = .inRecord([])
-        case .apart(let index):
+        case .separateRows(let index):
             record.versions += try index.entries.map { try version($0, in: txn) }
-            record.others = .apart(VersionIndex())
+            record.others = .separateRows(VersionIndex())
         }
         record.versions.sort { $0.valueNumber < $1.valueNumber }
     }
@@ -94,40 +95,41 @@ extension StateStore {
 }
 
 extension Timestamp {
-    /// Whether a version of this time, without labels, may make room for another.
-    func isOldEnough(at time: Timestamp) -> Bool { adding(milliseconds: Limits.versionAgeBeforeRemovalMilliseconds) <= time }
+    /// Whether an unlabelled version with this creation time may be evicted at `time`.
+    func isOldEnoughToEvict(at time: Timestamp) -> Bool { adding(milliseconds: StateLimits.versionAgeBeforeRemovalMilliseconds) <= time }
 }
 
 extension SecretRecord {
-    /// Puts a version that was loaded among the others.
-    fileprivate mutating func take(_ version: SecretVersion, at place: Int) {
+    /// Moves a loaded version from `others` into `versions`.
+    fileprivate mutating func insertLoaded(_ version: SecretVersion, at position: Int) {
         versions.insert(version, at: versions.firstIndex { $0.valueNumber > version.valueNumber } ?? versions.endIndex)
         switch others {
         case .inRecord(var versions):
-            versions.remove(at: place)
+            versions.remove(at: position)
             others = .inRecord(versions)
-        case .apart(let index):
+        case .separateRows(let index):
             var entries = index.entries
-            entries.remove(at: place)
-            others = .apart(VersionIndex(entries))
+            entries.remove(at: position)
+            others = .separateRows(VersionIndex(entries))
         }
     }
 }
 
-/// The rows of versions follow the record.
+/// Keeps the rows of versions in sync with the record.
 extension Transition {
-    /// Gives each version that lost its last label a row of its own, and takes that of one that got a label.
+    /// Writes a row for each loaded version without labels, and deletes the row of each version that has regained a
+    /// label.
     mutating func saveVersions(of record: inout SecretRecord, in txn: inout WriteTransaction) throws {
-        guard case .apart = record.others else { return }
-        for place in record.versions.indices {
-            let (number, isLabelled) = (record.versions[place].rowNumber, record.versions[place].isLabelled)
+        guard case .separateRows = record.others else { return }
+        for position in record.versions.indices {
+            let (number, isLabelled) = (record.versions[position].rowNumber, record.versions[position].isLabelled)
             if !isLabelled {
                 let number = number ?? takeValueNumber()
-                record.versions[place].rowNumber = number
-                let version = record.versions[place]
+                record.versions[position].rowNumber = number
+                let version = record.versions[position]
                 try seal(tables.versions, key: StateKeys.number(number).span.bytes, in: &txn) { VersionRow.encode(version, to: &$0) }
             } else if let number {
-                record.versions[place].rowNumber = nil
+                record.versions[position].rowNumber = nil
                 try delete(tables.versions, key: StateKeys.number(number).span.bytes, in: &txn)
             }
         }
@@ -139,11 +141,11 @@ extension Transition {
         if let number = version.rowNumber { try delete(tables.versions, key: StateKeys.number(number).span.bytes, in: &txn) }
     }
 
-    /// Brings a secret's row, and its versions, to the layout of ``FeatureLevel/v0_3``.
-    mutating func moveVersions(ofSecretAt row: [UInt8], in txn: inout WriteTransaction) throws {
+    /// Migrates a secret's row and its versions to the layout of ``FeatureLevel/v0_3``.
+    mutating func migrateVersions(ofSecretAt row: [UInt8], in txn: inout WriteTransaction) throws {
         guard var record = try store.record(row: row, in: txn), case .inRecord = record.others else { return }
         try store.loadVersions(into: &record, in: txn)
-        record.others = .apart(VersionIndex())
+        record.others = .separateRows(VersionIndex())
         try saveVersions(of: &record, in: &txn)
         try seal(tables.secrets, key: row.span.bytes, in: &txn) { record.encode(to: &$0) }
     }

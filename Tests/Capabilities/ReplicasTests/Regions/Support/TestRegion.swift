@@ -27,18 +27,18 @@ import struct Raft.NodeID
 @testable import State
 @testable import StateSupport
 
-/// A region whose cluster is one node in this process: its log lies in memory, its listener and the links to others are the real ones.
+/// A region with a single in-process node. Its log is in memory; its listener and its links to other regions are real.
 final class TestRegion: Sendable {
     static let account = AccountID("123456789012")
 
     let name: String
     let log: MemoryLog
-    let leaderLog: WatchedLog
+    let leaderLog: CommandRecordingLog
     let secrets: ReplicatedState
-    let home: HomeCluster
-    /// Where its node listens for nodes.
+    let home: LocalClusterContext
+    /// The node's peer address.
     let address: NodeAddress
-    private let door: RegionListener
+    private let listener: RegionListener
     private let transport: PeerTransport
     private let loop: any EventLoop
     private let directory: URL
@@ -57,60 +57,60 @@ final class TestRegion: Sendable {
         let keyring = Keyring.forTesting(clusterID: Keyring.randomIdentifier())
         let store = try StateStore(environment: try Environment(environment), keyring: keyring, scope: ARNScope(region: name))
         log = MemoryLog(stateMachine: store, appliedIndex: 0, logger: quiet) { preconditionFailure($0) }
-        leaderLog = WatchedLog(log)
+        leaderLog = CommandRecordingLog(log)
         let applier = log.applier
         let recorder = AccessRecorder(log: log, keyTerm: keyring.currentTerm, clock: { Self.now }) { applier.whenEverythingIsVisible($0) }
         secrets = ReplicatedState(store: store, log: log, applier: applier, components: [recorder], logger: quiet)
 
         let (authorityPEM, sealedKey) = try ClusterAuthority.make(keyring: keyring, now: Self.now.millisecondsSince1970 / 1_000)
         let key = try PrivateKey.generateP256()
-        let nowhere = try #require(NodeAddress("127.0.0.1:1"))
-        let node = NewNode(peerAddress: nowhere, apiAddress: nowhere, publicKey: try key.publicKeySHA256(), version: "test")
+        let placeholder = try #require(NodeAddress("127.0.0.1:1"))
+        let node = NewNode(peerAddress: placeholder, apiAddress: placeholder, publicKey: try key.publicKeySHA256(), version: "test")
         try await Self.propose(
             .cluster(.createCluster(CreateCluster(authorityPEM: authorityPEM, sealedAuthorityKey: sealedKey, firstNode: node))), to: secrets)
         let record = try #require(try store.clusterRecord())
         let identity = try NodeIdentity(first: NodeID(1), key: key, of: record, keyring: keyring, now: Self.now.millisecondsSince1970 / 1_000)
-        home = HomeCluster(secrets, clock: { Self.now }) { identity.credential }
-        door = RegionListener(store: store, group: MultiThreadedEventLoopGroup.singleton)
+        home = LocalClusterContext(secrets, clock: { Self.now }) { identity.credential }
+        listener = RegionListener(store: store, group: MultiThreadedEventLoopGroup.singleton)
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         self.loop = loop
-        transport = try await loop.submit { [door] in
+        transport = try await loop.submit { [listener] in
             let peer = try #require(PeerIdentity(cluster: keyring.clusterID, node: NodeID(1)))
             return try PeerTransport(
                 configuration: PeerTransportConfiguration(identity: peer, listenHost: "127.0.0.1", listenPort: 0, buildVersion: "test"),
-                credential: identity.credential, authoritiesPEM: authorityPEM, additionalProtocols: door.protocols, guests: door.guests,
+                credential: identity.credential, authoritiesPEM: authorityPEM, additionalProtocols: listener.channelInitializers, guests: listener.linkProtocol,
                 eventLoop: loop, logger: quiet, handler: NoPeers(loop: loop))
         }.get()
         address = try #require(NodeAddress("127.0.0.1:\(try await transport.start().port ?? 0)"))
         try await propose(.cluster(.updateNode(UpdateNode(id: NodeID(1), peerAddress: address))))
         try await propose(.createAccount)
-        door.open(home)
+        listener.open(home)
     }
 
     func stop() async {
         await transport.shutdown()
         log.close()
-        // A folder that is left behind does no harm.
+        // A leftover directory is harmless.
         try? FileManager.default.removeItem(at: directory)
     }
 
-    var desk: RegionHandler { RegionHandler(home, group: MultiThreadedEventLoopGroup.singleton) }
+    var admin: RegionHandler { RegionHandler(home, group: MultiThreadedEventLoopGroup.singleton) }
 
-    /// A token with which another region can be paired with this one.
+    /// Creates a token that pairs another region with this one.
     func token(seconds: Int64 = 600) async throws -> RegionToken {
-        try await desk.createToken(expiresAt: Self.now.adding(milliseconds: seconds * 1_000))
+        try await admin.createToken(expiresAt: Self.now.adding(milliseconds: seconds * 1_000))
     }
 
     /// Pairs this region with `other`, as `conclave region add` does here.
     func add(_ other: TestRegion, _ token: RegionToken, canBeDialled: Bool = true) async throws {
-        try await desk.add(
+        try await admin.add(
             other.name, endpoints: [other.address], ownEndpoints: canBeDialled ? nil : [], token: (token.key, token.authority))
     }
 
-    /// Does the work of the leader until the task is cancelled.
+    /// Runs the leader's replication work until the task is cancelled.
     func lead() async {
         var replicator = RegionReplicator(home, group: MultiThreadedEventLoopGroup.singleton)
-        replicator.greetingPause = .milliseconds(500)
+        replicator.greetingInterval = .milliseconds(500)
         await replicator.run(with: StateHandle(store: store, log: leaderLog, visibility: log.applier, clock: { Self.now }))
     }
 
@@ -130,7 +130,8 @@ final class TestRegion: Sendable {
         return outcome
     }
 
-    /// Writes a value, as a new secret or as the next version of one. A value opens only with the time of the change that brought it.
+    /// Creates the secret or adds a version. The mutation must carry the version's timestamp, or the value would not
+    /// decrypt.
     func write(_ text: String, to secret: SecretReference) async throws {
         let account = secrets.account(try #require(Self.account), at: Self.now, on: loop)
         let version = account.newVersion(VersionID(Keyring.randomIdentifier()), (.string, SecretBytes(copying: text.utf8.span.bytes)), of: secret)
@@ -141,8 +142,8 @@ final class TestRegion: Sendable {
         }
     }
 
-    /// As if somebody had read the value on that day.
-    func noteRead(of secret: SecretReference, on day: UTCDay) async throws {
+    /// Records a read of the current value on `day`.
+    func recordRead(of secret: SecretReference, on day: UTCDay) async throws {
         let version = try #require(try record(secret)?.version(labelled: .current))
         try await propose(.recordAccess([AccessMark(secret: secret, version: version.id)], day: day))
     }
@@ -151,7 +152,7 @@ final class TestRegion: Sendable {
         try store.record(at: SecretAddress(key: SecretKey(account: try #require(Self.account), name: secret.name)))
     }
 
-    /// The value of today; nil for a secret that is not there.
+    /// Returns the current value, or nil if the secret does not exist.
     func read(_ secret: SecretReference) throws -> String? {
         let account = secrets.account(try #require(Self.account), at: Self.now, on: loop)
         let address = SecretAddress(key: SecretKey(account: account.account, name: secret.name), suffix: secret.suffix)
@@ -161,8 +162,8 @@ final class TestRegion: Sendable {
     }
 }
 
-/// Keeps the commands that go through it.
-final class WatchedLog: ReplicatedLog {
+/// Wraps a log and records the commands proposed through it.
+final class CommandRecordingLog: ReplicatedLog {
     private let log: MemoryLog
     private let seen = Mutex<[Command]>([])
 
@@ -179,7 +180,7 @@ final class WatchedLog: ReplicatedLog {
     func readBarrier(completion: @escaping @Sendable (Result<Void, ProposalFailure>) -> Void) { log.readBarrier(completion: completion) }
 }
 
-/// A cluster of one node has nobody to talk to.
+/// A no-op handler, since a single-node cluster has no peers.
 private final class NoPeers: PeerTransportHandler, Sendable {
     private let loop: any EventLoop
 

@@ -1,0 +1,108 @@
+import CLMDB
+import Synchronization
+
+/// Keeps the checksum of each table of an environment up to date, and stores them with every commit.
+///
+/// Sendable: only the thread that holds the environment's writer lock accesses the non-atomic members.
+@usableFromInline
+final class ChecksumTracker: @unchecked Sendable {
+    struct Table {
+        let name: [UInt8]
+        let database: MDB_dbi
+        let isMirror: Bool
+    }
+
+    /// A row that was written or deleted.
+    struct Change: Hashable {
+        let database: MDB_dbi
+        let key: [UInt8]
+    }
+
+    /// False while the stored checksums are missing or outdated. Reads are then not checked, and commits store no
+    /// checksums.
+    let isCurrent = Atomic(false)
+    let hasSeenDamage = Atomic(false)
+    /// ``contentChecksum`` at the last commit.
+    let committedContent = Atomic<UInt64>(0)
+    let onDamage = Mutex<(@Sendable () -> Void)?>(nil)
+
+    private(set) var tables: [Table] = []
+    /// The changes since a ``Compaction`` last collected them. Nil if no compaction is running, or a table was emptied
+    /// meanwhile.
+    var changes: Set<Change>?
+
+    /// The table that stores the checksums.
+    private(set) var storage: MDB_dbi = 0
+    /// Whether the next commit must store the checksums.
+    var isDirty = false
+
+    /// `committed` and `current` are indexed by LMDB's table handle.
+    private var committed: [TableChecksum] = []
+    private var current: [TableChecksum] = []
+
+    func open(_ tables: [(table: Table, checksum: TableChecksum)], storage: MDB_dbi, isCurrent: Bool, isChanged: Bool) {
+        self.tables = tables.map(\.table)
+        self.storage = storage
+        current = Array(repeating: TableChecksum(), count: Int(tables.map(\.table.database).max() ?? 0) + 1)
+        for (table, checksum) in tables { current[Int(table.database)] = checksum }
+        committed = current
+        self.isDirty = isChanged
+        self.isCurrent.store(isCurrent, ordering: .relaxed)
+        committedContent.store(contentChecksum, ordering: .relaxed)
+    }
+
+    func recordChange(_ key: UnsafeRawBufferPointer, in database: MDB_dbi, from old: UInt64?, to new: UInt64?) {
+        current[Int(database)].replace(old, with: new)
+        isDirty = true
+        changes?.insert(Change(database: database, key: [UInt8](key)))
+    }
+
+    func reset(_ database: MDB_dbi, to checksum: TableChecksum) {
+        current[Int(database)] = checksum
+        isDirty = true
+        changes = nil
+    }
+
+    /// A single checksum over all rows of all tables. Empty tables are excluded, so that releases with additional
+    /// tables compute the same value.
+    var contentChecksum: UInt64 {
+        var total: UInt64 = 0
+        for table in tables where !table.isMirror {
+            var checksum = current[Int(table.database)]
+            if checksum.count > 0 { total &+= row_checksum(table.name, table.name.count, &checksum.sum, 8) }
+        }
+        return total
+    }
+
+    /// Writes the checksums. Called just before the commit.
+    ///
+    /// - Returns: LMDB's status.
+    func store(in transaction: OpaquePointer) -> Int32 {
+        guard isDirty, isCurrent.load(ordering: .relaxed) else { return MDB_SUCCESS }
+        let checksums = tables.lazy.map { [current] in (name: $0.name, checksum: current[Int($0.database)]) }
+        let row = StoredChecksums.encode(transactionID: UInt64(mdb_txn_id(transaction)), checksums)
+        return StoredChecksums.key.withUnsafeBytes { keyBytes in
+            row.withUnsafeBytes { rowBytes in
+                var (key, value) = (MDB_val(keyBytes), MDB_val(rowBytes))
+                return mdb_put(transaction, storage, &key, &value, 0)
+            }
+        }
+    }
+
+    func endTransaction(isCommitted: Bool) {
+        guard isDirty else { return }
+        isDirty = false
+        if isCommitted { committed = current } else { current = committed }
+        committedContent.store(contentChecksum, ordering: .relaxed)
+    }
+
+    /// Reports a status that only a damaged file can cause, and maps it to `MDB_CORRUPTED`. Returns any other status
+    /// unchanged.
+    @inline(never)
+    func reportIfDamage(_ status: Int32) -> Int32 {
+        guard status == MDB_CORRUPTED || status == MDB_PAGE_NOTFOUND || status == MDB_INCOMPATIBLE || status == MDB_CURSOR_FULL else { return status }
+        hasSeenDamage.store(true, ordering: .sequentiallyConsistent)
+        onDamage.withLock { $0 }?()
+        return MDB_CORRUPTED
+    }
+}

@@ -1,0 +1,25 @@
+internal import CommandLine
+internal import Processes
+internal import Synchronization
+
+/// Runs blocking I/O for one disk and limits its concurrency, so that a hung disk ties up only a few of the node's
+/// threads.
+final class DiskIOLimiter: Sendable {
+    private static let hangThreshold = Swift.Duration.seconds(10)
+    private static let runningMax = 24
+
+    private let running = Mutex<(next: Int, since: [Int: ContinuousClock.Instant])>((0, [:]))
+
+    var isHung: Bool { running.withLock { $0.since.values.contains { .now - $0 > Self.hangThreshold } } }
+
+    func run<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
+        guard !isHung, running.withLock({ $0.since.count < Self.runningMax }) else { throw CommandFailure(description: "its disk does not answer") }
+        let operationID = running.withLock { running in
+            running.next += 1
+            running.since[running.next] = .now
+            return running.next
+        }
+        defer { running.withLock { $0.since[operationID] = nil } }
+        return try await runBlocking(work)
+    }
+}

@@ -1,0 +1,57 @@
+internal import AuditRecords
+internal import AuditTrail
+internal import CommandLine
+
+/// A search result: the table columns of an audit record, and the full record in CloudTrail's format.
+package struct FoundRecord: Codable, Sendable {
+    static let columnHeaders = ["TIME", "NODE/RECORD", "WHO", "FROM", "WHAT", "OUTCOME", "ON"]
+
+    let eventId: String
+    package let time: String
+    /// `NODE/RECORD`. Record numbers reveal the activity of all accounts, so only viewers of the whole cluster get
+    /// them.
+    let place: String?
+    let who: String
+    package let address: String?
+    package let service: String?
+    package let action: String
+    let outcome: String?
+    package let secrets: [String]
+    package let resources: [String]
+    let details: [String]
+    /// The event as JSON, in the format of LookupEvents.
+    package let cloudTrailEvent: String
+
+    init(_ event: CloudTrailEvent) {
+        let fields = event.visibleFields
+        let caller = fields[.caller] ?? fields[.callerType].map { "\($0) \(fields[.callerName] ?? "")".trimmed }
+        (eventId, time, action, cloudTrailEvent) = (event.entry.head.link.description, event.time, event.name, event.json)
+        place = event.viewer == nil ? "\(event.entry.node)/\(event.entry.head.count)" : nil
+        who = event.isCrossAccount ? "account \(fields[.account] ?? "")" : caller ?? "(service)"
+        (address, service, outcome) = (fields[.address], fields[.service], fields[.errorCode] ?? fields[.outcome])
+        (secrets, resources) = (fields.all(.secret), fields.all(.resource))
+        details = event.isCrossAccount ? [] : event.details.map { "\($0.name)=\($0.value)" } + fields.all(.callerName).dropFirst().map { "person=\($0)" }
+    }
+
+    var cells: [String] {
+        [time, place ?? "-", who, address ?? "-", action, outcome ?? "-", ((secrets.isEmpty ? resources : secrets) + details).joined(separator: " ")]
+    }
+}
+
+extension CloudTrailEvent {
+    /// The fields that the event's viewer may see. Searches match against these, so that a filter cannot reveal a
+    /// hidden field.
+    var visibleFields: AuditFields {
+        guard isCrossAccount else { return fields }
+        var visible = AuditFields()
+        for field in [AuditField.service, .action, .kind, .account, .address, .errorCode, .outcome] { visible.add(field, fields[field]) }
+        visible.add(.account, viewer)
+        let own = resources.map(\.arn)
+        for arn in own { visible.add(.resource, arn) }
+        for name in fields.all(.secret) where own.contains(where: { $0.hasSuffix(":secret:\(name)") || $0.dropLast(7).hasSuffix(":secret:\(name)") })
+        {
+            visible.add(.secret, name)
+        }
+        return visible
+    }
+}

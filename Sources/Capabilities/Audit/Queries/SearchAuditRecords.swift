@@ -1,0 +1,161 @@
+internal import API
+internal import AuditRecords
+internal import AuditTrail
+internal import CommandLine
+internal import Operator
+internal import State
+
+/// Searches the audit records of all nodes, for `conclave audit search`, `tail` and `export`. The filters match those
+/// commands' options.
+package struct SearchAuditRecords: TrailAdminQuery {
+    enum Order: String, Codable, Sendable {
+        case newest
+        /// Oldest first, up to the last record that existed when the first page was requested.
+        case oldest
+        /// Streams new records. The first page is empty, and there is always a next page as long as any node answers.
+        case follow
+    }
+
+    package struct Answer: Codable, Sendable, PagedAnswer {
+        var records: [FoundRecord] = []
+        /// Returned instead of ``records`` if the search only counts.
+        var intervals: [MatchCounts.Interval]?
+        /// If the search only counts: the time of the last record that this page counted or hid.
+        var reached: String?
+        /// If the search hides the console's lookups: how many this page omits.
+        var hidden: Int?
+        var gaps = TrailGaps()
+        package var nextToken: String?
+        /// True for an ``Order/follow`` page without new records. Such a call is not audited, or each poll would
+        /// produce a record for the next one.
+        var waiting: Bool?
+    }
+
+    private struct Cursor: TrailCursor {
+        /// The absolute time range. The first page resolves relative times such as "2d" or "today".
+        let since: Int64
+        let until: Int64
+        /// The next record number of each trail that is still being read.
+        var positions: [UInt64: UInt64] = [:]
+        var ends: [UInt64: UInt64] = [:]
+    }
+
+    package static let name = "SearchAuditRecords"
+    static let command = "search"
+    static let limitMax = 2_000
+    /// A page is returned early once it reaches this many bytes, this many records (including counted and hidden ones),
+    /// or the time limit.
+    private static let pageByteCount = 2 << 20
+    private static let pageRecordCount = 50_000
+    private static let intervalSecondsMax = 366 * 86_400
+    private static let pageTimeLimit = Swift.Duration.seconds(5)
+
+    let principal: String?
+    let secret: String?
+    let action: String?
+    let outcome: String?
+    let requestId: String?
+    var account: String?
+    var since: String?
+    var until: String?
+    /// Default: newest first.
+    var order: Order?
+    /// The maximum number of records or intervals per page. Default: 100.
+    var limit: Int?
+    var hideConsoleLookups: Bool?
+    /// If set, the search only counts matches, in intervals of this length that start at ``since``.
+    var intervalSeconds: Int?
+    var nextToken: String?
+
+    package init(principal: String?, secret: String?, action: String?, outcome: String?, requestId: String?) {
+        (self.principal, self.secret, self.action, self.outcome, self.requestId) = (principal, secret, action, outcome, requestId)
+    }
+
+    func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer {
+        let (order, limit) = (order ?? .newest, limit ?? 100)
+        guard (1...Self.limitMax).contains(limit) else { throw CommandFailure(description: "the limit of a page is 1 to \(Self.limitMax)") }
+        if let intervalSeconds, !(1...Self.intervalSecondsMax).contains(intervalSeconds) || since == nil || order == .follow {
+            throw CommandFailure(description: "interval_seconds is 1 to \(Self.intervalSecondsMax), and needs since and the order newest or oldest")
+        }
+        var query = try query(knownActions: client.setting?.actions ?? [])
+        if let account = viewer.onlyAccount { query.require(account.description, in: .account) }
+        var cursor = try nextToken.map(Cursor.init) ?? Cursor(since: query.since, until: query.until)
+        // Intervals need a start time, which a token from a search without `since` does not have.
+        if intervalSeconds != nil, cursor.since == .min { throw APIError.invalidNextToken }
+        (query.since, query.until, query.isNewestFirst) = (cursor.since, cursor.until, order == .newest)
+
+        var (client, page) = (client, Answer())
+        if nextToken == nil { page.gaps.notes = client.notes }
+        if order == .follow {
+            client.trails = client.activeMembers.map(\.id)
+            if nextToken == nil {
+                cursor.positions = await Self.nextRecordNumbers(of: client)
+                page.nextToken = cursor.token
+                return page
+            }
+        } else if nextToken != nil {
+            client.trails = cursor.positions.keys.sorted()
+        }
+        // Fetch larger pages when hiding records, or every few hidden records would cost a request to a node.
+        let pageSize = intervalSeconds != nil ? Self.limitMax : hideConsoleLookups == true ? max(limit, 500) : limit
+        var search = try ClusterSearch(query, in: client, from: cursor.positions, pageSize: pageSize)
+        search.ends = cursor.ends
+        if order == .oldest, nextToken == nil { await search.endAtPresent() }
+        await fill(&page, from: &search, query, limit: limit, for: viewer, in: client.overview.region)
+
+        if nextToken == nil, page.records.isEmpty, let action, let operations = client.setting?.actions, !operations.isEmpty {
+            if let hint = KnownActions.typoHint(about: action, operations: operations) { page.gaps.notes.append(hint) }
+        }
+        for (node, reason) in search.failures.sorted(by: <) { page.gaps.add(failure: reason, of: node, for: viewer) }
+        for (node, note) in search.notes.sorted(by: <) { page.gaps.add(note: note, on: node, for: viewer) }
+        for node in search.damagedNodes.sorted() { page.gaps.add(damageOn: node) }
+        (cursor.positions, cursor.ends) = (search.positions, search.ends)
+        if order == .follow {
+            if !client.trails.allSatisfy(search.failures.keys.contains) { page.nextToken = cursor.token }
+            if page.records.allSatisfy({ $0.action == Self.name }) { page.waiting = true }
+        } else if !search.isAtEnd {
+            page.nextToken = cursor.token
+        }
+        return page
+    }
+
+    private func fill(
+        _ page: inout Answer, from search: inout ClusterSearch, _ query: AuditQuery, limit: Int, for viewer: Viewer, in region: String
+    ) async {
+        var counts = intervalSeconds.map { MatchCounts(from: query.since, seconds: $0) }
+        var (byteCount, recordCount, hidden) = (0, 0, 0)
+        var last: CloudTrailEvent?
+        let deadline = ContinuousClock.now + Self.pageTimeLimit
+        while counts?.count ?? page.records.count < limit, byteCount < Self.pageByteCount, recordCount < Self.pageRecordCount,
+            let entry = await search.next(before: deadline)
+        {
+            var event = CloudTrailEvent(entry, region: region)
+            event.viewer = viewer.onlyAccount?.description
+            let fields = event.visibleFields
+            // This also applies the patterns for a node of release 0.8.0, which ignores them.
+            guard query.matches(fields) else { continue }
+            (last, recordCount) = (event, recordCount + 1)
+            if hideConsoleLookups == true, fields.isConsoleLookup {
+                hidden += 1
+            } else if counts != nil {
+                counts?.add(fields, at: entry.record.time)
+            } else {
+                let record = FoundRecord(event)
+                page.records.append(record)
+                byteCount += record.cloudTrailEvent.utf8.count
+            }
+        }
+        if hideConsoleLookups == true { page.hidden = hidden }
+        if let counts { (page.intervals, page.reached) = (counts.intervals, last?.time) }
+    }
+
+    /// Returns the number that each member will give its next record.
+    private static func nextRecordNumbers(of client: AuditClient) async -> [UInt64: UInt64] {
+        var positions: [UInt64: UInt64] = [:]
+        for member in client.activeMembers {
+            let page = try? await client.search(AuditQuery(), on: member.id, from: .max, limit: 1)
+            positions[member.id] = page?.next ?? member.anchor.head.count + 1
+        }
+        return positions
+    }
+}

@@ -1,0 +1,112 @@
+internal import API
+internal import AuditTrail
+internal import ArgumentParser
+internal import CommandLine
+internal import FoundationEssentials
+package import Operator
+
+/// An admin query that reads the audit trails. The same code runs in a node for API callers, and in the CLI when it
+/// uses the admin socket.
+protocol TrailAdminQuery: AdminQuery {
+    /// The command name that is audited when the query runs over the admin socket.
+    static var command: String { get }
+    var nextToken: String? { get }
+
+    func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer
+}
+
+/// Runs audit queries for one CLI command, and reports gaps in their results.
+package struct TrailReader {
+    /// Nil if the command uses the API instead of the admin socket.
+    private let client: AuditClient?
+    private let transport: QueryTransport
+    private var reportedMessages = Set<String>()
+    private var isIncomplete = false
+
+    package init(_ transport: QueryTransport, command: String) async throws {
+        self.transport = transport
+        if case .node(let node) = transport { client = try await AuditClient(socket: node, command: command) } else { client = nil }
+    }
+
+    func run<Query: TrailAdminQuery>(_ query: Query) async throws -> Query.Answer {
+        guard let client else { return try await transport.send(query) }
+        return try await query.answer(for: .operator, from: client)
+    }
+
+    /// Prints a page's gaps to standard error, skipping those that were already reported.
+    mutating func report(_ gaps: TrailGaps) {
+        isIncomplete = isIncomplete || !gaps.missing.isEmpty
+        let sentences = gaps.notes + gaps.missing.map { "Records of node \($0.node) may be missing: \($0.reason)." }
+        for sentence in sentences where reportedMessages.insert(sentence).inserted { FileHandles.printToStandardError(sentence) }
+    }
+
+    /// - Throws: Exit status 2 if a node's records were left out.
+    package func throwIfIncomplete() throws { if isIncomplete { throw AuditClient.incompleteExitCode } }
+
+    /// Returns up to `count` matching records, newest first.
+    package mutating func newest(_ count: Int, of search: SearchAuditRecords) async throws -> [FoundRecord] {
+        var (search, records) = (search, [FoundRecord]())
+        search.order = .newest
+        // A page token is bound to the whole query, so the limit must be the same for every page.
+        search.limit = min(count, SearchAuditRecords.limitMax)
+        repeat {
+            let page = try await run(search)
+            report(page.gaps)
+            records += page.records
+            search.nextToken = page.nextToken
+        } while records.count < count && search.nextToken != nil
+        return Array(records.prefix(count))
+    }
+}
+
+/// Describes the records that are missing from a page of results.
+package struct TrailGaps: Codable, Sendable {
+    struct Missing: Codable, Sendable {
+        let node: UInt64
+        let reason: String
+    }
+
+    /// Nodes whose records exist but are not included.
+    private(set) var missing: [Missing] = []
+    /// Notes for the user, as complete sentences.
+    var notes: [String] = []
+
+    /// A node's error text may reveal record counts of all accounts, so only viewers of the whole cluster get it.
+    mutating func add(failure reason: String, of node: UInt64, for viewer: Viewer) {
+        missing.append(Missing(node: node, reason: viewer.seesCluster ? reason : "it does not answer, or keeps no audit trail"))
+    }
+
+    mutating func add(note: String, on node: UInt64, for viewer: Viewer) {
+        notes.append(viewer.seesCluster ? note : "Some records of node \(node) may be missing.")
+    }
+
+    mutating func add(damageOn node: UInt64) {
+        let reason = "some are damaged, and no sound copy of them answers; 'conclave audit verify' tells more"
+        if !missing.contains(where: { $0.node == node && $0.reason == reason }) { missing.append(Missing(node: node, reason: reason)) }
+    }
+}
+
+/// The position at which a paged admin query resumes. The API hides its content from the caller.
+protocol TrailCursor: Codable {}
+
+extension TrailCursor {
+    var token: String { String(decoding: (try? JSONEncoder().encode(self)) ?? Data(), as: UTF8.self) }
+
+    init(token: String) throws {
+        guard let cursor = try? JSONDecoder().decode(Self.self, from: Data(token.utf8)) else { throw APIError.invalidNextToken }
+        self = cursor
+    }
+}
+
+extension TrailAdminQuery {
+    package static var cost: CostClass { .scan }
+    package static var requiresQuorum: Bool { true }
+
+    package func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
+        try await answer(for: viewer, from: try await AuditClient(inProcess: node, isContinued: nextToken != nil))
+    }
+
+    package func send(_ node: AdminClient) async throws -> Answer {
+        try await answer(for: .operator, from: try await AuditClient(socket: node, command: Self.command))
+    }
+}

@@ -1,0 +1,45 @@
+internal import Crypto
+internal import Files
+internal import Glibc
+
+/// An unlinked temporary file for a snapshot being uploaded to or downloaded from S3. It disappears when this object is
+/// released or the process exits. Its methods block.
+final class UnlinkedFile: Sendable {
+    private let descriptor: CInt
+    /// The path to show in errors.
+    private let origin: String
+
+    /// A path through which the file can be reopened.
+    var path: String { "/proc/self/fd/\(descriptor)" }
+
+    /// Creates an empty file.
+    init(in directory: String) throws(FileFailure) {
+        var name = Array("\(directory)/download-XXXXXX".utf8CString)
+        (descriptor, origin) = (mkstemp(&name), directory)
+        guard descriptor >= 0 else { throw FileFailure(operation: .write, path: directory, errno: errno) }
+        _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
+        unlink(name)
+    }
+
+    /// Opens an existing file and unlinks it.
+    init(taking path: String) throws(FileFailure) {
+        (descriptor, origin) = (open(path, O_RDONLY | O_CLOEXEC), path)
+        guard descriptor >= 0 else { throw FileFailure(operation: .open, path: path, errno: errno) }
+        unlink(path)
+    }
+
+    deinit { if descriptor >= 0 { close(descriptor) } }
+
+    func append(_ bytes: SecretBytes) throws(FileFailure) { try writeAll(bytes.bytes, to: descriptor, named: origin) }
+
+    func read(_ range: Range<Int>) throws -> [UInt8] {
+        try [UInt8](unsafeUninitializedCapacity: range.count) { buffer, done in
+            while done < range.count {
+                let count = pread(descriptor, buffer.baseAddress?.advanced(by: done), range.count - done, range.lowerBound + done)
+                if count < 0 && errno == EINTR { continue }
+                guard count > 0 else { throw FileFailure(operation: .read, path: origin, errno: count < 0 ? errno : EIO) }
+                done += count
+            }
+        }
+    }
+}

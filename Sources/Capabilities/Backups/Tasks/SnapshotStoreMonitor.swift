@@ -1,0 +1,53 @@
+internal import CommandLine
+internal import Operator
+internal import Raft
+internal import State
+internal import Synchronization
+
+/// Detects that this node could not save the next snapshot, or cannot see the newest one. Thread-safe.
+///
+/// It runs in its own task instead of during the poll for findings, because the store may hang.
+final class SnapshotStoreMonitor: Sendable {
+    private static let defaultInterval = Swift.Duration.seconds(4)
+
+    private let snapshots: SharedSnapshots
+    private let node: NodeID
+    /// The data directory, quoted for the shell. A relative path becomes a placeholder, since the operator's working
+    /// directory may differ.
+    private let dataDirectory: String
+    private let problem = Mutex<String?>(nil)
+
+    init(_ snapshots: SharedSnapshots, on node: NodeID, dataDirectory path: String) {
+        (self.snapshots, self.node) = (snapshots, node)
+        dataDirectory = path.hasPrefix("/") ? path.shellQuoted : "ITS_DIRECTORY"
+    }
+
+    /// Runs until it is cancelled.
+    func run() async {
+        var delay: Swift.Duration
+        repeat {
+            delay = Self.defaultInterval
+            var found: String?
+            if let backups = try? snapshots.store.backups(), backups.schedule != nil {
+                do {
+                    try await snapshots.check(backups)
+                    delay = snapshots.settings.store?.probeInterval ?? delay
+                } catch { found = "\(error)" }
+            }
+            problem.withLock { [found] in $0 = found }
+        } while (try? await Task.sleep(for: delay)) != nil
+    }
+
+    var findings: [Finding] {
+        guard let problem = problem.withLock({ $0 }) else { return [] }
+        let setupAdvice = snapshots.settings.store == nil ? SharedSnapshots.directoryAdvice : ""
+        // The finding has a grace period, because a single probe may miss a snapshot that a newer one has just
+        // replaced.
+        return [
+            Finding(
+                "backup-missing", .warning, subject: "node \(node)",
+                text: "The node cannot use the scheduled snapshots: \(problem)\(problem.hasSuffix("?") ? "" : ".") Fix the cause, then check there.",
+                advice: setupAdvice + "conclave operator snapshot schedule --data-dir \(dataDirectory)", grace: Self.defaultInterval * 2)
+        ]
+    }
+}

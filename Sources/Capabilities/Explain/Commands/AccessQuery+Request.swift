@@ -1,0 +1,9 @@
+package import AuditRecords
+internal import Operator
+
+/// The answer's body is an ``AccessAnswer``.
+extension AccessQuery: AdminRequest {
+    package static var envelope: String? { "explainAccess" }
+    package var timeoutSeconds: Int { 60 }
+    package var auditFields: AuditFields? { AuditFields(.read, "ExplainAccess", ["principal": principal, "action": action, "resource": resource]) }
+}

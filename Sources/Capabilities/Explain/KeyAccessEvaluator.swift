@@ -1,0 +1,118 @@
+internal import API
+internal import Access
+internal import IAM
+internal import KMS
+internal import Keyring
+internal import Operator
+internal import Policies
+internal import Secrets
+internal import State
+
+/// Evaluates the part of an access query that depends on a KMS key: its policy, its grants and its state.
+struct KeyAccessEvaluator {
+    /// Prefixes of the actions that require an enabled key.
+    private static let cryptoActionPrefixes = ["kms:Encrypt", "kms:Decrypt", "kms:ReEncrypt", "kms:GenerateDataKey"]
+
+    let caller: QueriedCaller
+    let rights: CallerRights
+    let contextOverrides: [ConditionKey: ContextValue]
+    let services: Services
+    /// For a key outside this account, the answer reveals only what a real call would. Nil for no restriction.
+    let onlyAccount: AccountID?
+
+    /// Evaluates a direct KMS call.
+    func answer(_ action: Action, on key: LoadedKey, alias: String?) throws -> AccessAnswer {
+        var pairs: [Tag] = []
+        for case (.other(let name), .text(let value)) in contextOverrides where name.hasPrefix(KeyUse.contextPrefix) {
+            pairs.append(Tag(key: TagKey(String(name.dropFirst(KeyUse.contextPrefix.count))), value: value))
+        }
+        let hasContext = !pairs.isEmpty || Self.cryptoActionPrefixes.contains(where: action.name.hasPrefix)
+        return try answer(action, on: key, KeyUse(context: hasContext ? EncryptionContext(pairs) : nil, alias: alias))
+    }
+
+    /// Checks the KMS key for a call on a secret's value, after the caller's and the secret's policies have allowed the
+    /// call.
+    func answer(_ allowed: AccessAnswer, onValueAt address: SecretAddress, isRead: Bool) throws -> AccessAnswer {
+        let store = services.state.store
+        guard let record = try store.record(at: address) else { return allowed }
+        let version = isRead ? record.version(labelled: .current) : nil
+        var name = record.hasOwnKey ? try KeyName(record.kmsKeyID ?? "", for: record.account, in: store.scope) : nil
+        if let version { name = try store.keyID(of: version).map { .key($0) } }
+        guard let name else { return underDefaultKey(allowed, record) }
+        guard let key = try services.keys.key(name) else {
+            return allowed.refused("The secret's KMS key is gone: \(name.notFound(in: store.scope))", "Give the secret another key, and a new value.")
+        }
+        let use = KeyUse(secret: store.arn(of: record), version: version?.id ?? .random(), alias: name.aliasName)
+        return try answer(allowed, needing: isRead ? [.decrypt] : [.generateDataKey, .decrypt], on: key, use, keyLabel: "the secret's key")
+    }
+
+    /// Checks the KMS key for an allowed call to another service that uses the key on the caller's behalf.
+    func answer(_ allowed: AccessAnswer, using needed: ResourceAccessDetails.Key, through service: String) throws -> AccessAnswer {
+        let name = try KeyName(needed.name, for: rights.basis.account, in: services.scope)
+        guard let key = try services.keys.key(name) else {
+            return allowed.refused(
+                "It needs \(needed.displayName), which is gone: \(name.notFound(in: services.scope))", "Write a value under another key.")
+        }
+        let via = KeyUse.ViaService(service, in: services.scope.region) { [pairs = needed.context] in EncryptionContext(pairs) }
+        return try answer(allowed, needing: [needed.action], on: key, KeyUse(through: via, alias: name.aliasName), keyLabel: needed.displayName)
+    }
+
+    private func answer(_ allowed: AccessAnswer, needing actions: [Action], on key: LoadedKey, _ use: KeyUse, keyLabel: String) throws -> AccessAnswer {
+        var combined = allowed
+        for action in actions {
+            var part = try answer(action, on: key, use)
+            if let onlyAccount, key.id.account != onlyAccount {
+                (part.statements, part.decidedBy, part.notes, part.missingContext) = ([], nil, [], [])
+                part.reason = part.allowed ? "That is allowed." : "That is refused."
+                part.changes = part.allowed ? [] : ["Both the caller's policies and the key's must allow it; the key's account can see the key's."]
+            }
+            part.reason = "It needs \(action.name) on \(keyLabel), \(key.arn). \(part.reason)"
+            (part.action, part.resource) = (allowed.action, allowed.resource)
+            guard part.allowed else { return part }
+            combined.notes.append(part.reason)
+        }
+        return combined
+    }
+
+    private func underDefaultKey(_ allowed: AccessAnswer, _ record: SecretRecord) -> AccessAnswer {
+        guard record.account != rights.basis.account, !record.sharesDefaultKey else { return allowed }
+        return allowed.refused(
+            "The secret belongs to another account and has no KMS key of its own, and values under the default key are never shared.",
+            "In the secret's account, make a KMS key whose policy lets the other account in, and give it to the secret: "
+                + AWSCommand.text("secretsmanager", "update-secret", "--secret-id", allowed.resource, "--kms-key-id", "KEY"))
+    }
+
+    private func answer(_ action: Action, on key: LoadedKey, _ use: KeyUse) throws -> AccessAnswer {
+        var check = KeyCheck(caller, rights, key, use)
+        check.conditionOverrides = contextOverrides
+        let verdict = try check.decide(action)
+        let value = { [check] (asked: ConditionKey) in try? check.value(asked) }
+        let request = AccessRequest(caller: rights.caller, action: action, resource: key.name)
+        let explanation = rights.policies.explain(request, resourcePolicy: key.policy, context: value)
+        let explainer = DecisionExplainer(
+            caller: caller, action: action, resource: QueriedResource(key), explanation: explanation, arn: rights.arn, value: value)
+        var answer = AccessAnswer(
+            decision: AccessAnswer.Decision(verdict.decision), principal: caller.principal.arn, action: action.name, resource: key.arn,
+            reason: explainer.reason, decidedBy: explainer.decidedBy, changes: explainer.changes, statements: explanation.statements.map(explainer.statement))
+        if let grant = verdict.grant {
+            (answer.reason, answer.changes) = ("The grant \(grant.id) allows it, and nothing forbids it.", [])
+        } else if !verdict.isAllowed, Authorizer.isLockoutExemption(action, of: caller.principal, to: key) {
+            (answer.decision, answer.decidedBy, answer.changes) = (.allowed, nil, [])
+            answer.reason = "The root of an account can always read and replace the policies of its keys."
+        } else if key.id.account != rights.basis.account, !action.isAllowedCrossAccount {
+            return answer.refused("Only the key's own account can do this.", "Call as somebody of the account \(key.id.account).")
+        }
+        guard answer.allowed, let failure = key.failure, Self.cryptoActionPrefixes.contains(where: action.name.hasPrefix) else { return answer }
+        let remedy = key.record.state == .disabled ? "Enable it" : "Cancel its deletion, then enable it"
+        return answer.refused("The key \(failure)", "\(remedy): " + AWSCommand.text("kms", "enable-key", "--key-id", key.arn))
+    }
+}
+
+extension AccessAnswer {
+    /// Returns a copy that is refused for a reason other than a policy.
+    func refused(_ reason: String, _ change: String) -> AccessAnswer {
+        var answer = self
+        (answer.decision, answer.reason, answer.decidedBy, answer.changes) = (.implicitDeny, reason, nil, [change])
+        return answer
+    }
+}

@@ -1,0 +1,69 @@
+internal import API
+internal import Access
+internal import IAM
+internal import Identities
+internal import Policies
+internal import State
+
+/// A principal whose access is being analyzed. It also knows which condition keys of its calls are undetermined.
+struct AnalyzedPrincipal: RequestOrigin {
+    struct Name: Hashable {
+        private static let order: [SecretAccess.Kind] = [.root, .user, .role, .session, .account, .external, .public, .service, .provider]
+
+        let kind: SecretAccess.Kind
+        /// An ARN, `*`, or the name of a service or an identity provider.
+        let text: String
+        /// The unique ID of a user or role in another account.
+        var id: String?
+
+        /// Orders the principals in an answer. Also serves as the page token.
+        var sortKey: String { "\(Self.order.firstIndex(of: kind) ?? 0) \(text)" }
+    }
+
+    struct Role {
+        let name: ResourceName
+        let trust: Policy
+        let facts: IAMResourceAttributes
+    }
+
+    let name: Name
+    let principal: Principal
+    let rights: CallerRights
+    let now: Timestamp
+    let region: String
+    /// Set for a principal of the analyzed account. Nil for a stand-in, such as one from another account, whose
+    /// policies are not read.
+    var localCaller: QueriedCaller?
+    /// Set if the principal is a role in the analyzed account.
+    var role: Role?
+    /// Whether sessions can have tags, which override those of the role.
+    var allowsSessionTags = false
+
+    var sourceAddress: String? { nil }
+    var userAgent: String? { nil }
+    var referer: String? { nil }
+
+    /// Whether the key's value is unknown here, or varies between this principal's calls regardless of their input.
+    func isUndetermined(_ key: ConditionKey) -> Bool {
+        let (isAnybody, hasSessions) = ([.account, .public].contains(name.kind), name.kind == .role || localCaller == nil || name.kind == .session)
+        switch key {
+        case .known(.currentTime), .known(.epochTime), .known(.sourceIP), .known(.userAgent), .known(.referer): return true
+        // Users, too, can call with temporary credentials.
+        case .known(.tokenIssueTime), .known(.multiFactorAuthPresent): return true
+        case .known(.userID), .known(.sourceIdentity), .known(.federatedProvider): return hasSessions
+        case .known(.principalARN), .known(.principalType), .known(.userName): return isAnybody
+        case .known(.principalAccount), .other("kms:calleraccount"): return name.kind == .public
+        case .principalTag: return localCaller == nil || allowsSessionTags
+        case .other: return hasSessions && key.isKeptInSessions
+        case .known, .requestTag, .resourceTag: return false
+        }
+    }
+
+    /// - Parameter resourcePolicy: How sentences refer to the resource's policy.
+    func reasons(_ evaluation: ConditionalAccess, resourcePolicy: String) -> AccessReasons {
+        AccessReasons(evaluation, StatementLocator(caller: localCaller?.displayName ?? name.text, sources: localCaller?.sources ?? [], resourcePolicy: resourcePolicy))
+    }
+
+    /// The condition on all access from another account: that account must allow it too.
+    var crossAccountCondition: AccessReasons { AccessReasons(onlyIf: localCaller == nil ? ["the caller's own account allows it"] : []) }
+}

@@ -1,0 +1,122 @@
+package import API
+package import Access
+internal import Identities
+internal import Keyring
+internal import State
+
+/// Lets the operator list and change the cluster's accounts. AWS's clients cannot do this, since each acts within one
+/// account.
+///
+/// Thread-safe. Each function sees every write that was acknowledged before it started.
+package struct AccountManager: Sendable {
+    let services: Services
+
+    package init(_ services: Services) { self.services = services }
+
+    package func list() async throws -> [AccountOverview] {
+        try await services.handle.catchUpUnlessStalled()
+        let keys = Dictionary(grouping: try services.state.store.accessKeys(), by: \.account)
+        return try services.state.store.accounts().map { id in
+            let identities = try services.identities.account(id)?.identities
+            let rootKeys = (keys[id] ?? []).sorted { ($0.createdAt, $0.id) < ($1.createdAt, $1.id) }.map {
+                AccountOverview.RootKey(id: $0.id, isActive: $0.isActive, createdAt: $0.createdAt.millisecondsSince1970 / 1_000)
+            }
+            return AccountOverview(
+                account: id.description, alias: identities?.alias, state: identities?.isDisabled == true ? .disabled : .open, rootKeys: rootKeys)
+        }
+    }
+
+    /// - Parameter number: The 12-digit account number; nil for a random one.
+    /// - Parameter alias: An alias, which must be unique in the cluster.
+    /// - Returns: The account's first root key. Its secret cannot be retrieved again.
+    package func create(_ number: String?, alias: String?) async throws -> AccessKey {
+        let number = number ?? AccountNumber.random()
+        let account = try Self.id(number)
+        if let alias { try await check(alias) }
+        let outcome = try await services.handle.propose(.createAccount, in: account)
+        guard outcome != .failed(.accountAlreadyExists) else {
+            throw OperatorError("there is an account \(account) already; 'conclave account root-key \(account)' makes another key for it")
+        }
+        try expectDone(outcome, account)
+        do {
+            if let alias { try await change(account) { identities throws(IdentityFailure) in try identities.createAlias(alias) } }
+            return try await createRootKey(of: number)
+        } catch {
+            throw OperatorError(
+                "the account \(account) was created, but its setup is incomplete (\(error)); 'conclave account root-key \(account)' makes its key")
+        }
+    }
+
+    /// Disables an account, or enables it again.
+    package func setDisabled(_ isDisabled: Bool, _ number: String) async throws {
+        try await change(try Self.id(number)) { $0.setDisabled(isDisabled) }
+    }
+
+    private func check(_ alias: String) async throws {
+        guard IAMText.Rule.accountAlias.matches(alias) else {
+            throw OperatorError("'\(alias)' is not a name for an account: give 3 to 63 lower-case letters, digits and single hyphens inside")
+        }
+        if let other = try await list().first(where: { $0.alias == alias }) {
+            throw OperatorError("the account \(other.account) is called '\(alias)' already; choose another name")
+        }
+    }
+
+    /// Changes an account with the same optimistic concurrency as IAM's operations. See ``ChangeIdentities``.
+    func change(_ id: AccountID, _ change: (inout AccountIdentities) throws(IdentityFailure) -> Void) async throws {
+        for _ in 0..<Authorizer.attemptsMax {
+            try await services.handle.catchUpUnlessStalled()
+            guard let account = try services.identities.account(id) else { throw OperatorError.noAccount(id) }
+            var identities = account.identities
+            try change(&identities)
+            let command = account.change(to: identities)
+            guard !command.rows.isEmpty else { return }
+            let outcome = try await services.handle.propose(.changeIdentities(command), in: id)
+            if outcome != .failed(.accessChanged) { return try expectDone(outcome, id) }
+        }
+        throw OperatorError("somebody else keeps changing the account \(id); try again")
+    }
+
+    // MARK: Root keys
+
+    /// - Returns: An additional root key. Its secret cannot be retrieved again.
+    package func createRootKey(of number: String) async throws -> AccessKey {
+        let account = try Self.id(number)
+        let key = AccessKey.random(account: number, generation: 1)
+        let wrapped = services.state.store.keyring.wrapCredential(key.secret, accessKeyID: key.id, account: number)
+        try await put(PutAccessKey(id: key.id, wrappedSecret: wrapped, isActive: true), of: account)
+        return key
+    }
+
+    /// Deactivates a root key permanently.
+    package func disableRootKey(_ id: String, of number: String) async throws {
+        let account = try Self.id(number)
+        try await services.handle.catchUpUnlessStalled()
+        guard try services.identities.account(account) != nil else { throw OperatorError.noAccount(account) }
+        guard let key = try services.state.store.accessKey(id), key.account == account else {
+            throw OperatorError("'\(id)' is not a root key of the account \(account); 'conclave account list' lists the root keys")
+        }
+        try await put(PutAccessKey(id: id, wrappedSecret: key.wrappedSecret, isActive: false), of: account)
+    }
+
+    private func put(_ key: PutAccessKey, of account: AccountID) async throws {
+        try expectDone(try await services.handle.propose(.putAccessKey(key), in: account), account)
+    }
+
+    // MARK: Numbers and outcomes
+
+    private static func id(_ number: String) throws(OperatorError) -> AccountID {
+        guard let account = AccountID(number), account != .nobody else {
+            throw OperatorError("'\(number)' is not the number of an account: give 12 digits that are not all 0")
+        }
+        return account
+    }
+
+    private func expectDone(_ outcome: Outcome, _ account: AccountID) throws(OperatorError) {
+        guard case .failed(let failure) = outcome else { return }
+        if failure == .accountNotFound { throw .noAccount(account) }
+        if let home = services.state.store.accountHome(namedBy: failure) {
+            throw OperatorError("region \(home) is home to the account \(account); change it there")
+        }
+        throw OperatorError("the cluster refused the change: \(failure)")
+    }
+}

@@ -1,0 +1,124 @@
+package import API
+package import Access
+package import Identities
+internal import Operator
+package import State
+
+/// The principal of an access query. Fields that only a real request has are nil.
+package struct QueriedCaller: RequestOrigin {
+    /// The session name to use when the query names only a role.
+    package static let anySession = "any-session"
+
+    package private(set) var principal: Principal
+    /// The signed-in person, if the caller is a session from a sign-in.
+    package private(set) var person: SignedInPerson?
+    package let now: Timestamp
+    package let region: String
+    package let sourceAddress: String? = nil
+    package let userAgent: String? = nil
+    package let referer: String? = nil
+    package let account: IdentityDirectory.Account
+    /// How sentences refer to the caller, such as `the user ci`. A session is named after its role, which holds the
+    /// policies.
+    package let displayName: String
+    /// Where each of the caller's policies is attached.
+    package let sources: [PolicySource]
+
+    /// - Parameter text: The ARN of a user, a role, a role session or an account's root; or a ``PrincipalName`` that
+    ///   identifies exactly one of them.
+    /// - Parameter only: The account in which to look up a name; nil for all.
+    /// - Throws: ``OperatorError``, or a storage error if the state cannot be read.
+    package init(_ text: String, _ services: Services, in only: AccountID? = nil) throws {
+        let arn = try text.contains(":") ? text : Self.arn(ofName: text, services, in: only) ?? text
+        let scope = services.scope
+        let fields = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).map { String($0) }
+        let invalidPrincipal = OperatorError(
+            "'\(arn)' is not a principal: give the ARN of a user, a role, a session in a role or the root of an account, such as "
+                + "arn:\(scope.partition):iam::123456789012:user/NAME, or the name of a person who is signed in")
+        guard fields.count == 6, fields[0] == "arn", fields[1] == scope.partition, fields[3].isEmpty, let id = AccountID(fields[4]) else {
+            throw invalidPrincipal
+        }
+        guard let account = try services.identities.account(id) else { throw OperatorError.noAccount(id) }
+        let path = fields[5].split(separator: "/", omittingEmptySubsequences: false).map { String($0) }
+        let now = services.now()
+        let (kind, identityID): (Principal.Kind, String?)
+        switch (fields[2], path[0], path.count) {
+        case ("iam", "root", 1):
+            (kind, identityID, displayName) = (.root, nil, "the root of the account \(id)")
+        case ("iam", "user", 2...):
+            let user = try Self.find("user", path[path.count - 1], arn, in: id) { name throws(IdentityFailure) in
+                try account.identities.user(.name(name)).identity
+            }
+            (kind, identityID, displayName) = (.user(Principal.User(id: user.id, name: user.name, path: user.path)), user.id, "the user \(user.name)")
+        case ("iam", "role", 2...):
+            let role = try Self.find("role", path[path.count - 1], arn, in: id) { name throws(IdentityFailure) in
+                try account.identities.role(name).identity
+            }
+            (kind, identityID, displayName) = (Self.session(Self.anySession, in: role, at: now), role.id, "the role \(role.name)")
+        case ("sts", "assumed-role", 3):
+            let role = try Self.find("role", path[1], nil, in: id) { name throws(IdentityFailure) in try account.identities.role(name).identity }
+            (kind, identityID, displayName) = (Self.session(path[2], in: role, at: now), role.id, "the role \(role.name)")
+        default: throw invalidPrincipal
+        }
+        principal = Principal(kind, in: id.description, accessKeyID: "", partition: scope.partition)
+        (self.now, self.account, region) = (now, account, scope.region)
+        sources = identityID.map(account.identities.policySources) ?? []
+    }
+
+    /// Represents the caller of a real call, in order to evaluate another call for it.
+    package init(of call: Call, in account: IdentityDirectory.Account) {
+        (principal, now, region, self.account, displayName, sources) = (call.principal, call.now, call.region, account, call.principal.arn, [])
+    }
+
+    /// Returns a copy of this role session that belongs to the given signed-in person.
+    package func signedIn(as person: SignedInPerson, _ signIn: Session.SignIn, _ identity: Session.WebIdentity, partition: String) -> QueriedCaller {
+        guard var session = principal.session else { return self }
+        (session.signIn, session.sourceIdentity, session.webIdentity) = (signIn, signIn.person, identity)
+        var caller = self
+        (caller.principal, caller.person) = (Principal(.session(session), in: principal.account, accessKeyID: "", partition: partition), person)
+        return caller
+    }
+
+    /// - Returns: Nil if no account has a user or a role of that name.
+    package static func arn(ofName name: String, _ services: Services, in only: AccountID?) throws -> String? {
+        var arns: [String] = []
+        let partition = services.scope.partition
+        for id in try only.map({ [$0] }) ?? services.identities.accountIDs() {
+            guard let identities = try services.identities.account(id)?.identities else { continue }
+            func user(_ name: String) -> String? { (try? identities.user(.name(name)))?.identity.arn }
+            func role(_ name: String) -> Identity? { (try? identities.role(name))?.identity }
+            let found: [String?] =
+                switch PrincipalName(name) {
+                case .arn(let arn): [arn]
+                case .root: ["arn:\(partition):iam::\(id):root", user(name), role(name)?.arn]
+                case .user(let name): [user(name)]
+                case .role(let name): [role(name)?.arn]
+                case .session(let name, let session): [role(name).map { "arn:\(partition):sts::\(id):assumed-role/\($0.name)/\(session)" }]
+                case .any(let name): [user(name), role(name)?.arn]
+                }
+            arns += found.compactMap { $0 }
+        }
+        guard arns.count <= 1 else {
+            throw OperatorError("\(arns.count) callers have the name '\(name)': give an ARN, such as \(arns[0]) or \(arns[1])")
+        }
+        return arns.first
+    }
+
+    private static func session(_ name: String, in role: Identity, at now: Timestamp) -> Principal.Kind {
+        let second = now.millisecondsSince1970 / 1_000
+        let end = second + Int64(AccountIdentities.sessionDurationDefault)
+        return .session(Session(.role(id: role.id, name: role.name), name: name, issuedAt: second, expiresAt: end))
+    }
+
+    /// - Parameter arn: The ARN that the identity must have, including its path; nil if it was named without a path.
+    private static func find(
+        _ kind: String, _ name: String, _ arn: String?, in account: AccountID, _ lookup: (String) throws(IdentityFailure) -> Identity
+    ) throws(OperatorError) -> Identity {
+        let identity: Identity
+        do throws(IdentityFailure) { identity = try lookup(name) } catch {
+            throw OperatorError("the account \(account) has no \(kind) '\(name)'; 'aws iam list-\(kind)s' shows those that there are")
+        }
+        if let arn, arn != identity.arn { throw OperatorError("there is no \(arn); the \(kind) \(identity.name) is \(identity.arn)") }
+        return identity
+    }
+}

@@ -1,0 +1,137 @@
+package import API
+package import Keyring
+package import Policies
+package import State
+internal import Synchronization
+internal import Threads
+
+/// Caches the KMS keys in use on this node, with their policies compiled and their material unwrapped.
+///
+/// Every key change advances its account's revision, which invalidates the whole cache. After ``Call/current()``, a
+/// lookup therefore reflects every acknowledged write. Thread-safe.
+package final class KMSKeyCache: Component {
+    /// Maximum number of cached entries; the cache is cleared when it is full.
+    private static let countMax = 4_096
+
+    /// Cache key for a caller that writes secrets of account `owner` with a given `KmsKeyId`.
+    package struct Writer: Hashable, Sendable {
+        /// Compared by identity: a caller gets a new object when its permissions change.
+        let rights: CallerRights
+        let keyID: String
+        let owner: AccountID
+
+        package init(rights: CallerRights, keyID: String, owner: AccountID) { (self.rights, self.keyID, self.owner) = (rights, keyID, owner) }
+
+        package static func == (a: Writer, b: Writer) -> Bool { a.rights === b.rights && a.keyID == b.keyID && a.owner == b.owner }
+
+        package func hash(into hasher: inout Hasher) {
+            hasher.combine(ObjectIdentifier(rights))
+            hasher.combine(keyID)
+        }
+    }
+
+    let inventory: KeyInventory
+    private let store: StateStore
+    private let applier: Applier
+    private let keys = SharedCache<KeyName, LoadedKey>(countMax: countMax)
+    private let writers = Mutex<[Writer: LoadedKey]>([:])
+    /// The value of ``Applier/accountIndex`` at the last ``everySecond()``.
+    private let sweptIndex = Atomic<UInt64>(0)
+
+    init(store: StateStore, applier: Applier) { (self.store, self.applier, inventory) = (store, applier, KeyInventory(store: store)) }
+
+    package func key(_ name: KeyName) throws(APIError) -> LoadedKey? {
+        if let known = keys.value(for: name, where: { $0.appliedIndex >= applier.accountIndex }) { return known }
+        guard let found = try store.runQuery({ try $0.key(name) }) else { return nil }
+        let key = try LoadedKey(found, in: inventory)
+        keys.insert(key, for: name)
+        return key
+    }
+
+    /// Returns the key if the writer is cached as authorized to use it for any secret.
+    package func key(allowedTo writer: Writer) -> LoadedKey? {
+        guard let known = writers.withLock({ $0[writer] }), known.appliedIndex >= applier.accountIndex else { return nil }
+        return known
+    }
+
+    package func remember(_ key: LoadedKey, allowedTo writer: Writer) {
+        writers.withLock { writers in
+            if writers.count >= Self.countMax { writers.removeAll() }
+            writers[writer] = key
+        }
+    }
+
+    /// Evicts stale entries, which zeroes the material of a key that was disabled.
+    package func everySecond() {
+        let index = applier.accountIndex
+        keys.removeAll { $0.appliedIndex < index }
+        writers.withLock { $0.removeAll() }
+        if sweptIndex.exchange(index, ordering: .relaxed) != index { inventory.clearCachedResults() }
+    }
+}
+
+extension Services {
+    package var keys: KMSKeyCache { state.component(KMSKeyCache.self) }
+}
+
+/// A KMS key, ready for authorization and use. Data that few calls need is loaded lazily.
+package final class LoadedKey: Sendable {
+    package let record: KeyRecord
+    /// The account revision at which the key was read. A write that depends on this key includes it as a precondition.
+    package let basis: AccessBasis
+    package let name: ResourceName
+    package let policy: Policy
+    fileprivate let appliedIndex: UInt64
+    private let inventory: KeyInventory
+    /// Indexed by generation number.
+    private let materials: [LazyMaterial]
+
+    private final class LazyMaterial: Sendable {
+        let material = AtomicLazyReference<KeyMaterial>()
+    }
+
+    /// - Parameter record: The key's current record, or a proposed one that is not stored yet.
+    init(_ record: KeyRecord, basis: AccessBasis, appliedIndex: UInt64 = 0, in inventory: KeyInventory) throws(APIError) {
+        guard let name = ResourceName(arn: record.id.arn(in: inventory.store.scope)), let policy = try? Policy(stored: record.policy, for: .key)
+        else { throw .internalFailure }
+        (self.record, self.basis, self.appliedIndex, self.inventory, self.name, self.policy) = (record, basis, appliedIndex, inventory, name, policy)
+        materials = (0...record.newest.number).map { _ in LazyMaterial() }
+    }
+
+    fileprivate convenience init(_ found: FoundKey, in inventory: KeyInventory) throws(APIError) {
+        try self.init(found.record, basis: found.basis, appliedIndex: found.appliedIndex, in: inventory)
+    }
+
+    private var store: StateStore { inventory.store }
+    package var id: KeyID { record.id }
+    package var arn: String { name.text }
+    package var failure: KeyFailure? { record.failure(in: store.scope) }
+
+    func requireEnabled() throws(APIError) { if let failure { throw APIError(key: failure) } }
+    func requireNotPendingDeletion() throws(APIError) { if case .pendingDeletion = record.state { try requireEnabled() } }
+
+    /// - Parameter generation: Nil selects the newest generation.
+    /// - Throws: If the key is not enabled.
+    package func material(_ generation: KeyGeneration? = nil) throws(APIError) -> KeyMaterial {
+        try requireEnabled()
+        let generation = generation ?? record.newest
+        let slot = materials.indices.contains(generation.number) ? materials[generation.number] : nil
+        if let known = slot?.material.load() { return known }
+        guard let material = try store.runQuery({ try $0.material(generation) }) else { throw .invalidCiphertext }
+        return slot?.material.storeIfNil(material) ?? material
+    }
+
+    func aliases() throws(APIError) -> [String] { try inventory.aliases(of: id, basis) }
+    func grantCount() throws(APIError) -> Int { try inventory.grantCount(on: id, basis) }
+    func grants(for caller: Caller) throws(APIError) -> [GrantIndex.Grantee] { try inventory.grants(on: id, for: caller, basis) }
+    func grant(_ grantID: String) throws(APIError) -> KeyGrant? { try store.runQuery { try $0.grant(grantID, on: id) } }
+}
+
+extension Policy {
+    /// Creates a policy that allows everything to one principal.
+    ///
+    /// - Parameter principal: Must match ``KMSShapes/principal``, so that it needs no JSON escaping.
+    package init(allowing principal: String) throws(PolicyError) {
+        try self.init(stored: #"{"Statement":{"Effect":"Allow","Principal":{"AWS":"\#(principal)"},"Action":"*","Resource":"*"}}"#, for: .key)
+    }
+}

@@ -1,0 +1,114 @@
+package import API
+internal import Access
+internal import Policies
+internal import State
+
+/// A parameter as a request names it: by name or ARN, optionally followed by `:VERSION` or `:LABEL`.
+struct RequestedParameter: Sendable {
+    /// The forms of reference that an operation accepts.
+    enum Form {
+        case name
+        case nameOrARN
+        case withSelector
+    }
+
+    let name: ParameterName
+    /// The name as the caller spelled it.
+    let spelling: String
+    /// The version or label, without the colon.
+    let selector: String?
+    private let arn: (text: String, partition: String, region: String, account: String)?
+
+    init(_ input: String, _ form: Form) throws(APIError) {
+        var text = input.trimmingSpaces
+        var (arn, selector): ((text: String, partition: String, region: String, account: String)?, String?)
+        if form != .name, text.utf8.starts(with: "arn:".utf8), case let fields = text.fields(max: 6), fields.count == 6 {
+            guard fields[2] == "ssm" else { throw .invalid("Incorrect service in: \(text)") }
+            guard fields[5].hasPrefix("parameter/") else { throw .invalid("Incorrect resource type \(fields[5].prefix { $0 != "/" }) in: \(text)") }
+            (arn, text) = ((text, fields[1], fields[3], fields[4]), String(fields[5].dropFirst("parameter".count)))
+        }
+        if form == .withSelector, text.utf8.contains(UInt8(ascii: ":")) {
+            let fields = text.fields(max: 3)
+            guard fields.count == 2, !fields[1].isEmpty else { throw .malformedSelector }
+            (text, selector) = (fields[0], fields[1])
+        }
+        guard let name = try? ParameterName(text), !name.begins(with: "ssm") else { throw .malformedName }
+        (self.name, spelling, self.selector, self.arn) = (name, arn == nil ? text : name.displayName, selector, arn)
+    }
+
+    /// - Throws: If the ARN names another region or account. Parameters cannot be shared.
+    func id(_ call: Call) throws(APIError) -> ParameterID {
+        guard let arn else { return ParameterID(account: call.account, name: name) }
+        guard arn.partition == call.services.scope.partition else { throw .invalid("Incorrect partition in: \(arn.text)") }
+        guard arn.region == call.services.scope.region else { throw .invalid("Incorrect region in: \(arn.text)") }
+        guard let account = AccountID(arn.account) else { throw .invalid("Incorrect account in: \(arn.text)") }
+        guard account == call.account else {
+            let refusal = Decision.implicitlyDenied(lacking: .resource).refusal(
+                of: Action(call.endpoint.action), to: call.principal.arn, on: arn.text)
+            throw APIError(.accessDenied, refusal)
+        }
+        return ParameterID(account: account, name: name)
+    }
+
+    /// Resolves the selector to a version number.
+    func version(in record: ParameterRecord) throws(APIError) -> Int64 {
+        guard let selector else { return record.current.number }
+        guard selector.utf8.allSatisfy(Self.digits.contains) else {
+            guard let version = record.version(labelled: selector) else { throw .labelNotFound(selector, of: name.displayName) }
+            return version
+        }
+        guard let version = Int64(selector), record.versions.contains(version) else { throw .versionNotFound(selector, of: name.displayName) }
+        return version
+    }
+
+    static let digits = CharacterSet128(CharacterSet128.digits)
+}
+
+extension ParameterID {
+    private static let arnCharactersMax = 1_011
+    private static let levelsMax = 16
+
+    /// Validates the name of a parameter that PutParameter is to create.
+    init(new input: String, _ call: Call) throws(APIError) {
+        let text = input.trimmingSpaces
+        do throws(ParameterName.Fault) { self.init(account: call.account, name: try ParameterName(text)) } catch {
+            switch error {
+            case .malformed: throw .malformedName
+            case .notQualified: throw .invalid("Parameter name must be a fully qualified name.")
+            case .endsWithSlash: throw .invalid("Parameter name must not end with slash.")
+            }
+        }
+        if name.begins(with: "aws") || name.begins(with: "ssm") {
+            guard name.levelCount > 1 || name.path.lowercased() == "/ssm" else {
+                throw .invalid("Parameter name: can't be prefixed with \"aws\" or \"ssm\" (case-insensitive).")
+            }
+            throw name.begins(with: "ssm") ? .malformedName : .reservedName(name)
+        }
+        guard name.levelCount <= Self.levelsMax else {
+            throw APIError(.ssm("HierarchyLevelLimitExceededException"), "Depth of the tree cannot exceed 15")
+        }
+        // Only a name longer than half the limit can make the ARN too long, so shorter names skip building it.
+        if name.path.utf8.count > Self.arnCharactersMax / 2, case let arn = arn(in: call.services.scope), arn.utf8.count > Self.arnCharactersMax {
+            throw APIError(.accessDenied, "User: \(call.principal.arn) is not authorized to perform: ssm:PutParameter on resource: \(arn)")
+        }
+    }
+
+    /// Parses the name or ARN in a watch request. Returns nil if it cannot be a parameter of the caller's account.
+    package init?(watched text: String, _ call: Call) {
+        guard let id = try? RequestedParameter(text, .nameOrARN).id(call), !id.name.begins(with: "aws") else { return nil }
+        self = id
+    }
+}
+
+extension String {
+    var trimmingSpaces: String {
+        let blank = UInt8(ascii: " ")
+        guard utf8.first == blank || utf8.last == blank else { return self }
+        return String(decoding: utf8.drop { $0 == blank }.reversed().drop { $0 == blank }.reversed(), as: UTF8.self)
+    }
+
+    /// Splits at colons into at most `count` fields. The last field holds the remainder.
+    fileprivate func fields(max count: Int) -> [String] {
+        utf8.split(separator: UInt8(ascii: ":"), maxSplits: count - 1, omittingEmptySubsequences: false).map { String(decoding: $0, as: UTF8.self) }
+    }
+}

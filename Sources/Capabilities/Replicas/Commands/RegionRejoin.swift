@@ -1,0 +1,66 @@
+internal import CommandLine
+internal import Secrets
+internal import State
+
+/// The planned or completed rejoin of secrets that another region took over while this one was lost. See `RejoinPlan`.
+/// Nodes of release 0.8.0 omit the optional fields.
+struct RegionRejoin: RegionPlan, Sendable {
+    struct Secret: Codable, Sendable {
+        var account: String
+        var name: String
+        /// Versions that were never replicated to the new primary.
+        var lostVersions: [String]
+        var removedVersions: [String]?
+        var keptVersionCount: Int?
+    }
+
+    var region: String
+    var secrets: [Secret]
+    /// The accounts whose users, roles and policies are replaced.
+    var accounts: [String]
+    var keepsHistory: Bool?
+    var isDone: Bool
+    var plan: String?
+
+    init(_ rejoin: RejoinPlan, region: String, isDone: Bool) {
+        self.region = region
+        secrets = rejoin.secrets.map {
+            Secret(
+                account: $0.account.description, name: $0.secret.name.rawValue, lostVersions: $0.undelivered.map(\.rawValue),
+                removedVersions: $0.removed.map(\.rawValue), keptVersionCount: $0.keptCount)
+        }
+        accounts = rejoin.accounts.map(\.description)
+        keepsHistory = rejoin.keepsHistory
+        self.isDone = isDone
+        plan = RegionHandler.id(ofPlan: rejoin.digest)
+    }
+
+    var text: String {
+        let count = secrets.count == 1 ? "1 secret" : "\(secrets.count) secrets"
+        let identities = accounts.map { "The users, roles and policies of the account \($0) will be as region \(region) has them.\n" }.joined()
+        if isDone {
+            let removesVersions = secrets.contains { $0.removedVersions?.isEmpty != true }
+            return (removesVersions ? table : "") + "\(count) here will follow region \(region).\n" + identities
+        }
+        let history =
+            keepsHistory == true
+            ? "Their versions stay here, without labels. Those under REMOVED may have to make room: a secret has at most 100."
+            : "Their history is not kept: every version is removed here, unless region \(region) has a label on it."
+        return table + """
+            Region \(region) has taken over \(count). They can be read here as they were, and not be changed.
+            When they follow region \(region), they get its values, labels, tags and policies.
+            \(history)
+            To keep one as a secret of its own, call StopReplicationToReplica on it before.
+
+            """ + identities
+    }
+
+    private var table: String {
+        func list(_ versions: [String]) -> String { versions.isEmpty ? "-" : versions.joined(separator: ", ") }
+        let rows: [[String]] = secrets.map { secret in
+            let removed = secret.removedVersions.map(list) ?? "all"
+            return [secret.account, secret.name, list(secret.lostVersions), "\(secret.keptVersionCount ?? 0)", removed]
+        }
+        return TextTable.text(["ACCOUNT", "SECRET", "NEVER ARRIVED", "KEPT", "REMOVED"], rows)
+    }
+}

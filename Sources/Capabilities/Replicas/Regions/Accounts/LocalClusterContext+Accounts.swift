@@ -1,0 +1,51 @@
+internal import ByteCodec
+internal import Logging
+internal import NIOCore
+internal import PeerLinks
+internal import Secrets
+internal import State
+
+/// Handles requests from the home region of the accounts. All requests of a session go through one node, so its queries
+/// see the session's earlier writes.
+extension LocalClusterContext {
+    func answer(_ request: AccountsRequest, from region: String, session: UInt64) async throws -> ByteBuffer {
+        guard try store.region(region)?.session == session else { throw RegionRefusal.sessionEnded }
+        var answer = ByteBuffer()
+        switch request {
+        case .check: break
+        case .announce(let home):
+            guard home.region == region else { throw RegionRefusal.malformed }
+            answer.write(summaries: try await acceptAnnouncement(home, session: session) ? try summaries() : nil)
+        case .list(let account, let key):
+            guard try store.accountsHome()?.region == region else { throw RegionRefusal.sessionEnded }
+            answer.write(try [RowDigest](of: account, in: store, after: key, max: RowDigest.pageMax))
+        case .store(let account, let part):
+            let command = AccountsCommand.store(try part.wrapped(for: account, store.keyring), from: region, session: session)
+            let outcome = try await change(.accounts(command), in: account)
+            if let refusal = RegionRefusal(outcome) { throw refusal }
+            if outcome == .deliveries([.incomplete]) {
+                logger.error("a change of a shared account is too large, and is dropped", metadata: ["region": "\(region)", "account": "\(account)"])
+            }
+            answer.write(outcome == .deliveries([.done]))
+        }
+        return answer
+    }
+
+    private func acceptAnnouncement(_ home: AccountsHome, session: UInt64) async throws -> Bool {
+        guard let known = try store.accountsHome(), known.yields(to: home) else { return false }
+        if known != home, let refusal = RegionRefusal(try await change(.accounts(.announce(home, session: session)))) { throw refusal }
+        if known.region != home.region {
+            logger.notice("another region is home to the accounts", metadata: ["region": "\(home.region)", "promotion": "\(home.promotion)"])
+        }
+        return try store.accountsHome()?.region == home.region
+    }
+
+    private func summaries() throws -> [AccountSummary] {
+        let keys = Dictionary(grouping: try store.accessKeys(), by: \.account)
+        return try store.accountSyncStates().filter { $0.tie == .follows }.prefix(AccountSummary.countMax).map { account, _ in
+            let rootKeys = (keys[account] ?? []).prefix(AccountSummary.rootKeysMax).map { ($0.id, $0.isActive) }
+            return AccountSummary(
+                account: account, digest: try [RowDigest](of: account, in: store).digest, rootKeys: Dictionary(uniqueKeysWithValues: rootKeys))
+        }
+    }
+}

@@ -1,0 +1,98 @@
+package import API
+package import Crypto
+internal import Encodings
+internal import Keyring
+internal import Logging
+internal import NIOCore
+internal import Requests
+package import State
+
+/// This node's own cluster, as seen by the code that talks to other regions. Thread-safe.
+package struct LocalClusterContext: Sendable {
+    let state: ReplicatedState
+    let clock: @Sendable () -> Timestamp
+    /// If nil, no forced replica overwrites a secret that might be protected.
+    let overwriteAuthorizer: (any OverwriteAuthorizer)?
+    /// Proposes changes to this cluster's log.
+    private(set) var handle: StateHandle
+    private let credentialProvider: @Sendable () async throws -> Credential
+
+    var store: StateStore { state.store }
+    var logger: Logger { state.logger }
+
+    /// - Parameter credential: Returns the TLS credential that this node currently presents to other nodes.
+    package init(
+        _ state: ReplicatedState, overwriteAuthorizer: (any OverwriteAuthorizer)? = nil, clock: @escaping @Sendable () -> Timestamp,
+        credential: @escaping @Sendable () async throws -> Credential
+    ) {
+        self.overwriteAuthorizer = overwriteAuthorizer
+        self.state = state
+        self.clock = clock
+        handle = StateHandle(store: state.store, log: state.log, visibility: state.applier, clock: clock)
+        credentialProvider = credential
+    }
+
+    /// Returns a copy that proposes through a leader task's handle, which rejects proposals once leadership is lost.
+    /// The copy keeps this clock.
+    func withLeaderHandle(_ leaderHandle: StateHandle) -> LocalClusterContext {
+        var copy = self
+        copy.handle = leaderHandle.timed(by: clock)
+        return copy
+    }
+
+    func credential() async throws -> Credential { try await credentialProvider() }
+
+    /// Describes this cluster to other regions. Returns nil if this node has not caught up yet.
+    func regionInfo() throws -> Region? {
+        guard let cluster = try store.clusterRecord() else { return nil }
+        return Region(name: cluster.region, clusterID: store.keyring.clusterID, authorityPEM: cluster.trustedPEM, endpoints: try endpoints())
+    }
+
+    /// The peer addresses of this cluster's active nodes.
+    func endpoints() throws -> [NodeAddress] {
+        Array(try store.nodes().filter { $0.state == .active }.map(\.peerAddress).prefix(StateLimits.regionEndpointsMax))
+    }
+
+    /// This cluster's membership, as reported to another region. Empty while that region is paused, because this
+    /// cluster may be a restored copy whose original is still running.
+    func members(for region: RegionRecord) throws -> RegionMembers {
+        var members = RegionMembers()
+        guard !region.isPaused else { return members }
+        for node in try store.nodes() {
+            switch node.state {
+            case .active: members.active.append(node.id)
+            case .removed(let at): members.removedAt = max(members.removedAt, at)
+            }
+        }
+        members.active = Array(members.active.prefix(StateLimits.regionEndpointsMax))
+        return members
+    }
+
+    func greetingRequest(to region: RegionRecord) throws -> GreetingRequest {
+        GreetingRequest(members: try members(for: region), level: try store.level(), authorities: try authorityUpdate(for: region))
+    }
+
+    /// Stores the membership that a region reported, if it is newer than the stored one.
+    func updateMembers(_ members: RegionMembers, of region: RegionRecord) async throws {
+        guard members.isNewer(than: region.members) else { return }
+        _ = try await change(.setMembers(members, region: region.region.name))
+    }
+
+    /// Stores the feature level that a region reported.
+    func updateLevel(_ level: FeatureLevel, ofRegion name: String) async throws {
+        guard try store.level() >= .v0_9, try store.level(ofRegion: name) != level else { return }
+        _ = try await change(.setLevel(level, region: name))
+    }
+
+    /// Proposes a command and returns its outcome.
+    ///
+    /// - Parameter account: The secret's account, if the command is about a secret.
+    func propose(_ command: RegionCommand, in account: AccountID = .nobody) async throws(ProposalFailure) -> Outcome {
+        try await handle.propose(.region(command), in: account)
+    }
+
+    /// Like ``propose(_:in:)``, but returns only once queries on this node see the change.
+    func change(_ command: RegionCommand, in account: AccountID = .nobody) async throws(ProposalFailure) -> Outcome {
+        try await handle.proposeAndWait(.region(command), in: account)
+    }
+}

@@ -1,0 +1,72 @@
+internal import ByteCodec
+internal import ClusterIdentity
+internal import Crypto
+internal import Encodings
+internal import NIOCore
+internal import PeerLinks
+internal import TLS
+
+/// Why pairing or another `conclave region` command failed, as a message for the operator.
+package struct RegionAdminFailure: Error, Equatable, CustomStringConvertible {
+    package let description: String
+}
+
+/// The client side of the pairing protocol.
+struct PairingClient: Sendable {
+    /// Longer than the remote cluster may take to decide on the request.
+    private static let answerTimeout = TimeAmount.seconds(40)
+
+    /// The region that the other cluster serves.
+    let region: String
+    /// The shared secret that both sides prove they know: `RegionToken.key`.
+    let token: Digest
+    /// The SHA-256 hash of the remote cluster's CA certificate.
+    let authority: Digest
+    let caller: Region
+    let group: any EventLoopGroup
+
+    /// Tries each endpoint until a node accepts the pairing or refuses it definitively. Safe to retry with the same
+    /// token.
+    ///
+    /// - Returns: The remote cluster's description of itself.
+    func pair(_ endpoints: [NodeAddress]) async throws(RegionAdminFailure) -> Region {
+        var reason = "no address of a node there was given"
+        for endpoint in endpoints {
+            let result: Result<Region, RegionRefusal>
+            do throws(RegionLinkFailure) { result = try await sendRequest(endpoint) } catch {
+                reason = "'\(endpoint)' \(error)"
+                continue
+            }
+            switch result {
+            case .success(let remote): return remote
+            case .failure(let refusal):
+                reason = "'\(endpoint)' refused the request: \(refusal)"
+                // A removed or partitioned node may have stale state, so these two refusals are not final.
+                guard refusal == .unavailable || refusal == .tokenUnknown else { throw RegionAdminFailure(description: reason) }
+            }
+        }
+        throw RegionAdminFailure(description: reason)
+    }
+
+    private func sendRequest(_ endpoint: NodeAddress) async throws(RegionLinkFailure) -> Result<Region, RegionRefusal> {
+        let link = try await RegionLink.open(to: endpoint, frameBytesMax: PairingService.frameBytesMax, on: group) {
+            [authority] () throws(TLSError) in
+            // Accept any node certificate from that CA, but not a certificate of the API listener.
+            try TLSContext.joinClient(authorities: [authority], applicationProtocol: RegionProtocol.pairing) { PeerIdentity(certificate: $0) != nil }
+                .makeJoinSession()
+        }
+        let (proofs, request) = (PairingProof(token: token), PairingRequest(to: region, from: caller).encode())
+        let proof = proofs.proof(of: request, to: link.certificate.publicKeySHA256)
+        let message = PairingMessage(tokenID: proofs.tokenID, proof: proof, content: request)
+        let answer = try await link.send(RegionFrame(kind: .pair, body: message.encode()), within: Self.answerTimeout)
+        do throws(DecodingFailure) {
+            if answer.kind == .refusal { return .failure(try RegionRefusal(decoding: answer.body)) }
+            guard answer.kind == .paired else { throw .unknownValue }
+            let proven = try PairingMessage(decoding: answer.body, isRequest: false)
+            guard proven.proof == proofs.proof(of: proven.content, forRequestProof: proof) else { throw .unknownValue }
+            let remote = try ByteReader.decode(proven.content.span.bytes) { reader throws(DecodingFailure) in try reader.regionInfo() }
+            guard remote.isValid, remote.name == region, remote.authorities.map(\.sha256).contains(authority) else { throw .unknownValue }
+            return .success(remote)
+        } catch { throw .malformed }
+    }
+}

@@ -1,0 +1,76 @@
+internal import ByteCodec
+internal import ClusterIdentity
+internal import Crypto
+internal import Encodings
+internal import NIOCore
+internal import PeerLinks
+internal import State
+internal import TLS
+
+/// Opens links to the nodes of another region. Thread-safe.
+struct RegionDialer: Sendable {
+    static let answerTimeout = TimeAmount.seconds(30)
+
+    /// The local cluster.
+    let home: LocalClusterContext
+    let region: Region
+    let group: any EventLoopGroup
+
+    /// Tries the region's nodes in random order, and returns the first link on which a greeting succeeds.
+    ///
+    /// - Throws: The failure of the last node tried.
+    func connect() async throws -> (link: RegionLink, greeting: GreetingResponse) {
+        let credential = try await home.credential()
+        guard let record = try home.store.region(region.name) else { throw RegionLinkFailure.notPaired }
+        let request = try home.greetingRequest(to: record)
+        var lastFailure = RegionLinkFailure.unreachable
+        for endpoint in region.endpoints.shuffled() {
+            do throws(RegionLinkFailure) {
+                let link = try await RegionLink.open(to: endpoint, frameBytesMax: InboundRegionConnection.frameBytesMax, on: group) {
+                    () throws(TLSError) in
+                    try TLSContext.peer(credential: credential, trusting: record.region.authorityPEM, applicationProtocol: RegionProtocol.link) {
+                        record.admits($0)
+                    }.makeSessionToAnyPeer()
+                }
+                return (link, try await link.greet(with: request))
+            } catch { lastFailure = error }
+        }
+        throw lastFailure
+    }
+}
+
+extension RegionRecord {
+    /// Whether a certificate belongs to one of the region's current nodes. The caller must verify that the region's CA
+    /// issued it.
+    func admits(_ certificate: Certificate) -> Bool {
+        guard let identity = PeerIdentity(certificate: certificate), identity.cluster == region.clusterID else { return false }
+        return members.admits(identity.node, issuedAt: ClusterAuthority.issueTime(of: certificate))
+    }
+}
+
+extension [NodeAddress] {
+    /// Appends these self-reported addresses to the ones that the operator configured. The configured ones come first,
+    /// since they may be the only ones reachable from here.
+    func merged(with configured: [NodeAddress]) -> [NodeAddress] {
+        Array((configured + filter { !configured.contains($0) }).prefix(StateLimits.regionEndpointsMax))
+    }
+}
+
+extension RegionLink {
+    func greet(with request: GreetingRequest) async throws(RegionLinkFailure) -> GreetingResponse {
+        let answer = try await send(RegionFrame(kind: .greet, body: request.body), within: .seconds(10))
+        do throws(DecodingFailure) { return try GreetingResponse(decoding: answer.body) } catch { throw .malformed }
+    }
+
+    /// Sends a request, decodes the response with `read`, and wipes the response.
+    func send<Answer>(
+        _ kind: RegionFrameKind, _ body: ByteBuffer = ByteBuffer(), expecting expected: RegionFrameKind,
+        _ read: (ByteBuffer) throws -> Answer
+    ) async throws -> Answer {
+        let answer = try await send(RegionFrame(kind: kind, body: body), within: RegionDialer.answerTimeout)
+        defer { answer.body.wipe() }
+        if answer.kind == .refusal { throw try RegionRefusal(decoding: answer.body) }
+        guard answer.kind == expected else { throw DecodingFailure.unknownValue }
+        return try read(answer.body)
+    }
+}

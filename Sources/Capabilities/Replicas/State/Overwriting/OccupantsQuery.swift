@@ -1,0 +1,82 @@
+package import ByteCodec
+package import Crypto
+import LMDB
+import Rotation
+package import Secrets
+package import State
+
+/// Asks another region for the occupants of some names: the secrets that have those names there. The response has the
+/// attributes that policies evaluate. Since ``FeatureLevel/v0_9``.
+///
+///     request:   list of (account | name)
+///     response:  list of optional (suffix | primary region | type | tags | policy | rotation function), for as many names as fit
+package enum OccupantsQuery {
+    package static func encodeRequest(_ keys: [SecretKey]) -> SecretBytes {
+        var bytes: [UInt8] = []
+        bytes.write(list: keys) {
+            $0.write($1.account)
+            $0.write($1.name)
+        }
+        return bytes.withUnsafeBytes { SecretBytes(copying: $0) }
+    }
+
+    /// - Parameter scope: The ARN scope of the responding region.
+    /// - Returns: One element for each of the leading keys, and at least one. An element is nil if the name is free.
+    package static func decodeResponse(_ answer: RawSpan, to keys: [SecretKey], in scope: ARNScope) throws(DecodingFailure) -> [SecretProtection?] {
+        try ByteReader.decode(answer) { reader throws(DecodingFailure) in
+            var occupants: [SecretProtection?] = []
+            for key in keys.prefix(try reader.count(max: keys.count)) {
+                occupants.append(try reader.optional { reader throws(DecodingFailure) in try reader.occupant(of: key, in: scope) })
+            }
+            guard !occupants.isEmpty else { throw .truncated }
+            return occupants
+        }
+    }
+}
+
+extension StateStore {
+    /// Returns the protection of the secret with that name, unless the secret is already a replica from `region`.
+    package func occupant(of key: SecretKey, for region: String) throws -> SecretProtection? {
+        try environment.read { txn -> SecretProtection? in
+            guard let record = try record(key, in: txn), try replication(of: record.number, in: txn)?.isReplica(of: region) != true else {
+                return nil
+            }
+            return try protection(of: record, in: txn)
+        }
+    }
+
+    /// Builds the response to ``OccupantsQuery/encodeRequest(_:)``.
+    package func occupants(_ request: RawSpan, for region: String) throws -> [UInt8] {
+        let keys = try ByteReader.decode(request) { reader throws(DecodingFailure) in
+            try reader.list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in
+                SecretKey(account: try reader.account(), name: try reader.name())
+            }
+        }
+        var (entries, count): ([UInt8], Int) = ([], 0)
+        for key in keys where entries.count < StateLimits.deliveryBytesMax {
+            entries.write(optional: try occupant(of: key, for: region)) { $0.write(occupant: $1) }
+            count += 1
+        }
+        var answer: [UInt8] = []
+        answer.write(count: count)
+        return answer + entries
+    }
+}
+
+extension ByteWriter {
+    fileprivate mutating func write(occupant: SecretProtection) {
+        write(occupant.arn.suffix)
+        write(occupant.primaryRegion)
+        write(CopiedProtection(type: occupant.type, tags: occupant.tags, policy: occupant.policy))
+        write(optional: occupant.rotationFunction) { $0.write($1) }
+    }
+}
+
+extension ByteReader {
+    fileprivate mutating func occupant(of key: SecretKey, in scope: ARNScope) throws(DecodingFailure) -> SecretProtection {
+        let (suffix, primaryRegion, copied) = (try suffix(), try regionName(), try copiedProtection())
+        return SecretProtection(
+            arn: scope.arn(account: key.account, SecretReference(name: key.name, suffix: suffix)), primaryRegion: primaryRegion, type: copied.type,
+            tags: copied.tags ?? [], policy: copied.policy, rotationFunction: try optionalText(max: StateLimits.functionARNBytesMax))
+    }
+}

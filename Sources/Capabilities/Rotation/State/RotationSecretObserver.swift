@@ -1,0 +1,45 @@
+package import LMDB
+package import Secrets
+package import State
+
+/// Keeps a secret's rotation state consistent with changes to the secret.
+package struct RotationSecretObserver: SecretObserver {
+    package init() {}
+
+    package func attach(to record: inout SecretRecord, in transition: inout Transition, _ txn: borrowing WriteTransaction) {}
+    package func checkChange(of record: SecretRecord, in transition: Transition, _ txn: borrowing WriteTransaction) {}
+    package func checkDeletion(of record: SecretRecord, in transition: Transition) {}
+
+    package func apply(_ move: UpdateSecretVersionStage, in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome? {
+        guard try transition.removesEmptyVersion(move, in: txn) else { return nil }
+        return try transition.execute(.abandon, on: move.secret, in: &txn)
+    }
+
+    package func didChange(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
+        try transition.updateRotationAfterChange(record, in: &txn)
+    }
+
+    package func wasRead(_ record: SecretRecord, on day: UTCDay, in transition: inout Transition, _ txn: inout WriteTransaction) {}
+
+    package func didRemove(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
+        try transition.removeRotation(of: record, in: &txn)
+    }
+
+    package func purge(_ secret: SecretReference, in transition: inout Transition, _ txn: inout WriteTransaction) {}
+
+    package func attachVisibleState(_ record: inout SecretRecord, isListed: Bool, in store: StateStore, _ txn: borrowing ReadTransaction) throws {
+        record.rotation = try store.rotation(of: record.number, in: txn).map(RotationSummary.init)
+    }
+
+    package func primaryRegion(of record: SecretRecord, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable) -> String? { nil }
+
+    package func addPolicyAttributes(
+        _ protection: inout SecretProtection, of record: SecretRecord, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable
+    ) throws {
+        protection.rotationFunction = try store.rotation(of: record.number, in: txn)?.settings?.function
+    }
+
+    package func dueDeletions(
+        after start: Timestamp?, by time: Timestamp, limit: Int, in store: StateStore, _ txn: borrowing ReadTransaction
+    ) -> [SecretARN] { [] }
+}

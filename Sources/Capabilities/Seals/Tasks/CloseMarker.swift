@@ -1,0 +1,49 @@
+package import CommandLine
+internal import Keyring
+internal import Node
+package import Operator
+internal import Synchronization
+internal import Telemetry
+
+/// Persists whether an operator has closed this node. A one-line file in the data directory holds the status, and the
+/// number of the latest cluster close that the status accounts for:
+///
+/// `conclave-closing-1 closed|open NUMBER`
+///
+/// A close's number is its time in milliseconds, unless an earlier close had a higher number.
+package struct CloseMarker: Sendable {
+    private static let magic = "conclave-closing-1"
+    /// Held across each read-modify-write of the file.
+    private static let lock = Mutex(())
+    private let path: String
+
+    package init(of directory: DataDirectory) { path = directory.path + "/closing" }
+
+    static var currentCloseNumber: UInt64 { UInt64(clamping: WallClock.milliseconds) }
+
+    /// The stored status and number. An unreadable file keeps the node closed.
+    package var state: (isClosed: Bool, number: UInt64) {
+        guard PrivateFile.exists(path) else { return (false, 0) }
+        let words = ((try? TextFile.read(path)) ?? "").split(whereSeparator: \.isWhitespace)
+        guard words.count == 3, words[0] == Self.magic, let number = UInt64(words[2]) else { return (true, 0) }
+        return (words[1] != "open", number)
+    }
+
+    package func close(_ number: UInt64) throws(CommandFailure) { try write("closed", number) }
+
+    /// Marks the node as open. This also overrides any earlier close that the node has not learned of yet.
+    func open() throws(CommandFailure) { try write("open", Self.currentCloseNumber) }
+
+    /// Lowers the number stored for an open node. A number from a clock that ran ahead would otherwise override future
+    /// closes.
+    func lowerNumber(to number: UInt64) throws(CommandFailure) {
+        try Self.lock.withLock { _ throws(CommandFailure) in
+            let (isClosed, storedNumber) = state
+            if !isClosed, storedNumber > number { try TextFile.write("\(Self.magic) open \(number)\n", to: path) }
+        }
+    }
+
+    private func write(_ status: String, _ number: UInt64) throws(CommandFailure) {
+        try Self.lock.withLock { _ throws(CommandFailure) in try TextFile.write("\(Self.magic) \(status) \(max(number, state.number))\n", to: path) }
+    }
+}

@@ -1,0 +1,26 @@
+internal import API
+internal import State
+internal import Threads
+
+/// Caches whether any secret has a resource policy. Usually none has, and then calls by an account's root skip the
+/// policy lookup.
+///
+/// Thread-safe.
+final class SecretPolicyPresenceCache: Component {
+    private let store: StateStore
+    private let applier: Applier
+    private let cached = PerThread<(exist: Bool, policyIndex: UInt64)?>(nil)
+
+    init(store: StateStore, applier: Applier) { (self.store, self.applier) = (store, applier) }
+
+    var mayExist: Bool {
+        let index = applier.policyIndex
+        if let known = cached.withLocal({ $0 }), known.policyIndex == index { return known.exist }
+        // A policy that is applied but not yet committed is invisible here, so assume that one exists.
+        guard let found = try? store.hasResourcePolicies(), found.appliedIndex >= index else { return true }
+        cached.withLocal { $0 = (found.exist, index) }
+        return found.exist
+    }
+
+    func everySecond() {}
+}

@@ -1,0 +1,35 @@
+package import API
+package import Crypto
+package import Keyring
+
+/// The value members of CreateSecret, PutSecretValue and UpdateSecret.
+package struct SecretValueInput: Sendable {
+    let string: SecretBytes?
+    let binary: SecretBytes?
+
+    package init(reading members: inout Members) {
+        string = members.optional("SecretString", Shapes.secretString)
+        binary = members.optional("SecretBinary", Shapes.secretBinary)
+    }
+
+    /// Returns whichever value was given, or nil if neither was.
+    ///
+    /// - Throws: InvalidParameterException if both were given.
+    package func value() throws(APIError) -> (kind: ValueKind, bytes: SecretBytes)? {
+        switch (string, binary) {
+        case (nil, nil): nil
+        case (let text?, nil): (.string, text)
+        case (nil, let bytes?): (.binary, bytes)
+        case (_?, _?): throw .bothValues
+        }
+    }
+}
+
+/// Returns `ClientRequestToken`, which becomes the ID of the version that the call creates (behaviour 2.6).
+///
+/// The token is required even for a call without a value: AWS's documentation says that raw requests must always send
+/// it, and SDKs always do.
+package func requireToken(_ token: String?, orElse code: APIError.Code = .invalidRequest) throws(APIError) -> VersionID {
+    guard let token else { throw .missingToken(code) }
+    return VersionID(token)
+}

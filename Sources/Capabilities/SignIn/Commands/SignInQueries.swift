@@ -1,0 +1,91 @@
+package import API
+import Encodings
+import Node
+package import Operator
+import State
+
+/// Reports whether sign-in is enabled, and through which provider.
+package struct DescribeSignIn: AdminQuery {
+    package struct Answer: Codable, Sendable {
+        /// Nil while sign-in is not enabled.
+        package let settings: SignInSettings?
+        package let hasClientSecret: Bool
+        package let redirectUrl: String?
+        package let region: String
+
+        init(_ store: StateStore) throws {
+            let stored = try store.storedSignInSettings()
+            (settings, hasClientSecret) = (stored?.settings, stored?.wrappedSecret != nil)
+            (redirectUrl, region) = (stored?.settings.redirectURL, store.scope.region)
+        }
+    }
+
+    package static let name = "DescribeSignIn"
+    package static let cost = CostClass.status
+    package static let requiresQuorum = true
+
+    package init() {}
+
+    package func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
+        try await node.member.handle.catchUpUnlessStalled()
+        return try Answer(node.store)
+    }
+
+    package func send(_ node: AdminClient) throws -> Answer { try node.query(self) }
+}
+
+/// Lists the sign-in sessions for roles in the accounts that the viewer may see.
+struct ListSignInSessions: AdminQuery {
+    struct Answer: Codable, PagedAnswer, Sendable {
+        var sessions: [SignInSessionSummary]
+        var nextToken: String?
+        /// See ``Viewer/limitNotice``.
+        var notice: String?
+    }
+
+    static let name = "ListSignInSessions"
+    static let cost = CostClass.scan
+    static let requiresQuorum = true
+    private static let pageSize = 1_000
+
+    /// Filters by person: a name, an email address or a `sub` claim.
+    var person: String?
+    var nextToken: String?
+
+    func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
+        let last = try nextToken.map { token in
+            guard let id = Base64URL.decode(token.utf8.span.bytes), id.count <= 64 else { throw OperatorError("next_token is not from this list") }
+            return id
+        }
+        try await node.member.handle.catchUpUnlessStalled()
+        let sessions = try node.store.signIns(at: node.member.handle.now, after: last, limit: Self.pageSize) { session in
+            viewer.sees(session.role.account) && person.map(session.person.hasName) ?? true
+        }
+        return Answer(
+            sessions: sessions.map(SignInSessionSummary.init),
+            nextToken: sessions.count < Self.pageSize ? nil : sessions.last.map { Base64URL.encode($0.id) },
+            notice: viewer.seesCluster ? nil : Viewer.limitNotice)
+    }
+
+    func send(_ node: AdminClient) throws -> Answer { try node.query(self) }
+}
+
+struct SignInSessionSummary: Codable, Sendable {
+    let person: String
+    let subject: String
+    let email: String?
+    /// The role's ARN.
+    let role: String
+    let client: String
+    let address: String?
+    let secondFactor: Bool
+    let startedAt: String
+    let endsAt: String
+
+    init(_ session: SignInSession) {
+        func text(_ time: Timestamp) -> String { UTCTime(millisecondsSince1970: time.millisecondsSince1970).text.prefix(19) + "Z" }
+        (person, subject, email) = (session.person.name, session.person.subject, session.person.email)
+        (role, client, address, secondFactor) = (session.role.arn, session.client, session.address, session.person.hasSecondFactor)
+        (startedAt, endsAt) = (text(session.startedAt), text(session.endsAt))
+    }
+}

@@ -1,0 +1,33 @@
+internal import CommandLine
+internal import Operator
+
+/// Tracks consecutive sign-in failures on this node that are due to the provider or the settings. Failures that an
+/// unauthenticated caller can cause do not count.
+struct SignInFailureTracker {
+    private static let countMin = 3
+    /// Failures expire, because the next successful sign-in may happen on another node and so never reset them.
+    private static let retention = Swift.Duration.seconds(900)
+
+    private var streak: (settings: StoredSignInSettings, count: Int, cause: String, lastAt: ContinuousClock.Instant)?
+
+    mutating func recordFailure(_ refusal: FlowRefusal, under settings: StoredSignInSettings, at now: ContinuousClock.Instant) {
+        guard [.providerFailed, .invalidIDToken].contains(refusal.reason), !refusal.mayBeCallersFault, let cause = refusal.cause else { return }
+        streak = (settings, count(under: settings, at: now) + 1, cause, now)
+    }
+
+    mutating func recordSuccess() { streak = nil }
+
+    func findings(under settings: StoredSignInSettings, at now: ContinuousClock.Instant) -> [Finding] {
+        guard let cause = streak?.cause, count(under: settings, at: now) >= Self.countMin else { return [] }
+        return [
+            Finding(
+                "sign-in-failing", .warning, subject: "sign-in", text: "The last sign-ins have failed: \(cause.prefix(300)).",
+                advice: "conclave sign-in check --data-dir DIRECTORY")
+        ]
+    }
+
+    private func count(under settings: StoredSignInSettings, at now: ContinuousClock.Instant) -> Int {
+        guard let streak, streak.settings == settings, now - streak.lastAt < Self.retention else { return 0 }
+        return streak.count
+    }
+}

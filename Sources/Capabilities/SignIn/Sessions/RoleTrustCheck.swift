@@ -1,0 +1,80 @@
+package import API
+package import Access
+import Identities
+package import Policies
+package import State
+
+/// The source of a sign-in request, for policies and the audit trail.
+package struct SignInOrigin: Sendable {
+    package let address: String?
+    package let userAgent: String?
+
+    package init(address: String?, userAgent: String?) { (self.address, self.userAgent) = (address, userAgent.map { String($0.prefix(256)) }) }
+}
+
+/// Evaluates one role's trust policy for a person who is signing in.
+package struct RoleTrustCheck: RequestOrigin {
+    package static let action = Action("sts:AssumeRoleWithWebIdentity")
+
+    package let role: SignInRole
+    /// The part of the trust policy that applies to sign-in; nil if the policy admits nobody through sign-in.
+    package let trust: Policy?
+    package let now: Timestamp
+    package let region: String
+    private let trustText: String
+    private let person: Person
+    private let facts: SignedInPerson
+    private let origin: SignInOrigin
+    private let tags: [Identities.IAMTag]
+    private let resource: ResourceName
+    /// The web identity, with the provider's ARN in the role's account.
+    let identity: Session.WebIdentity
+
+    package var principal: Principal { .anonymous }
+    package var sourceAddress: String? { origin.address }
+    package var userAgent: String? { origin.userAgent }
+    package var referer: String? { nil }
+
+    /// - Returns: Nil if the account has no such role, or is disabled.
+    package init?(
+        of person: Person, toRole name: String, in account: IdentityDirectory.Account, from origin: SignInOrigin, _ settings: SignInSettings,
+        _ services: Services
+    ) {
+        guard !account.identities.isDisabled, let (found, policy) = account.identities.roleAndTrustPolicy(ofRole: name),
+            let resource = ResourceName(arn: found.identity.arn)
+        else { return nil }
+        role = SignInRole(account: account.basis.account, id: found.identity.id, name: found.identity.name, arn: found.identity.arn)
+        let provider = settings.providerARN(account: role.account.description, partition: services.scope.partition)
+        identity = Session.WebIdentity(provider: provider, subject: person.subject, audience: person.audience)
+        (self.person, self.origin, self.resource, trustText) = (person, origin, resource, found.trustPolicy)
+        facts = person.facts
+        (trust, tags, now, region) = (policy.forSignIn, found.tags, services.now(), services.scope.region)
+    }
+
+    /// False if the provider's token lists the person's roles and this role is not among them.
+    package var isListed: Bool { person.listedRoles?.contains(role.arn) ?? true }
+
+    /// The issuers besides the current one for which the role has grants.
+    package var otherIssuers: [String] { GrantedIssuers(trustPolicy: trustText, current: Issuer(provider: identity.provider)).others.sorted() }
+
+    package var request: AccessRequest { AccessRequest(caller: .webIdentity(provider: identity.provider), action: Self.action, resource: resource) }
+
+    var isAllowed: Bool { trust != nil && isListed && CallerPolicies.none.decide(request, resourcePolicy: trust, context: value).isAllowed }
+
+    /// Returns the value of a condition key for the trust policy.
+    package func value(_ key: ConditionKey) -> ContextValue? {
+        switch key {
+        case .known(.signIn), .known(.multiFactorAuthAge), .other: return facts.value(key, at: now)
+        case .known(.multiFactorAuthPresent): return .flag(person.hasSecondFactor)
+        case .known(.roleSessionName), .known(.requestedSourceIdentity): return .text(person.name)
+        case .known(.federatedProvider): return .text(identity.provider)
+        case .known(.roleAuthorizedByProvider): return .flag(person.listedRoles?.contains(role.arn) ?? false)
+        case .known(.resourceAccount): return .text(role.account.description)
+        case .resourceTag(let name): return tags.first { $0.key.lowercased() == name }.map { .text($0.value) }
+        case .known, .principalTag, .requestTag:
+            let rights = CallerRights(
+                caller: request.caller, policies: .none, tags: [:], arn: identity.provider, basis: AccessBasis(account: role.account, revision: 0))
+            return RequestFacts(call: self, rights: rights, resource: nil) { _ in nil }.value(key)
+        }
+    }
+}

@@ -1,0 +1,223 @@
+package import API
+package import Access
+import AuditRecords
+import AuditTrail
+import Crypto
+import Identities
+import NIOCore
+import Operator
+import Policies
+import State
+
+/// Performs the sign-in steps that follow authentication by the provider. Any node can perform and audit any step.
+///
+/// Each step first waits until this node has applied everything that the cluster has acknowledged. Thread-safe, but
+/// must not be used on an event loop.
+package struct SignInService: Sendable {
+    /// What a client receives when it redeems a code or renews its credentials.
+    package struct Grant: Sendable {
+        package let session: SignInSession
+        package let credentials: TemporaryCredentials
+        /// The ARN of the role session. It is the same for every sign-in of a person to a role.
+        package let arn: String
+        /// The credentials' lifetime in seconds, 1 to 900.
+        package let expiresIn: Int
+    }
+
+    package static let codeMilliseconds: Int64 = 300_000
+    package static let roleCountMax = 200
+    private static let credentialSeconds: Int64 = 900
+
+    private let services: Services
+    private var store: StateStore { services.state.store }
+
+    package init(_ services: Services) { self.services = services }
+
+    package var seal: SignInSeal { SignInSeal(store: store) }
+
+    /// Lists the roles that admit the person, ordered by account and name. If there are none, the refusal is audited.
+    ///
+    /// - Returns: At most ``roleCountMax`` roles, and whether there are more. ``offer(_:to:client:from:)`` also accepts
+    ///   the unlisted ones.
+    package func roles(for person: Person, from origin: SignInOrigin) async throws(SignInFailure) -> (roles: [SignInRole], hasMore: Bool) {
+        try await withCurrentSettings { settings in
+            guard person.matches(settings) else { throw SignInFailure.settingsChanged }
+            let directory = services.state.component(SignInDirectory.self)
+            var roles: [SignInRole] = []
+            for id in try services.identities.accountIDs() {
+                guard let account = try services.identities.account(id) else { continue }
+                for name in directory.roleNames(of: account) {
+                    guard let admission = RoleTrustCheck(of: person, toRole: name, in: account, from: origin, settings, services), admission.isAllowed
+                    else { continue }
+                    guard roles.count < Self.roleCountMax else { return (roles, true) }
+                    roles.append(admission.role)
+                }
+            }
+            if roles.isEmpty { auditRefusal("SignIn", of: person, role: nil, from: origin) }
+            return (roles, false)
+        }
+    }
+
+    /// Stores a pending session for the role that the person chose. This is the first step that stores anything, and it
+    /// does so once per attempt: repeating the same choice succeeds, and a different choice is refused.
+    ///
+    /// - Parameter client: See ``SignInSession/client``.
+    /// - Returns: The session, whose `id` goes into the sealed code. The code is valid until the session's `endsAt`.
+    package func offer(
+        _ roleARN: String, to person: Person, client: String, from origin: SignInOrigin
+    ) async throws(SignInFailure) -> SignInSession {
+        try await withCurrentSettings { settings in
+            guard person.matches(settings) else { throw SignInFailure.settingsChanged }
+            let now = services.now()
+            guard now < person.verifiedAt.adding(milliseconds: Person.validMilliseconds) else { throw SignInFailure.usedOrExpired }
+            let session = SignInSession(
+                person: person, role: try admit(person, to: roleARN, for: "SignIn", from: origin, settings).role, client: client,
+                address: origin.address, keyNumber: try store.sessionKeys().keys.current.number, binding: nil, startedAt: now,
+                endsAt: now.adding(milliseconds: Self.codeMilliseconds))
+            if try store.signIn(session.id) == nil { try await propose(.offer(session)) }
+            guard let offer = try validSession(session.id), offer.binding == nil, offer.role == session.role else { throw SignInFailure.usedOrExpired }
+            return offer
+        }
+    }
+
+    /// Redeems a session's code. A code works only once, so check the PKCE verifier and the DPoP proof first.
+    ///
+    /// - Parameter binding: The key thumbprint that every renewal must present.
+    package func begin(_ id: [UInt8], binding: String, from origin: SignInOrigin) async throws(SignInFailure) -> Grant {
+        try await withCurrentSettings { settings in
+            guard let offer = try validSession(id), offer.binding == nil else { throw SignInFailure.usedOrExpired }
+            let admission = try admit(offer, for: "SignIn", from: origin, settings)
+            try await propose(.begin(id, role: offer.role.id, binding: binding))
+            guard let session = try validSession(id), session.binding == binding else { throw SignInFailure.ended }
+            do { return try await grant(session, admission, as: "SignIn", from: origin) } catch {
+                // The client never received the session, and its code cannot be used again.
+                try? await propose(.end(id))
+                throw error
+            }
+        }
+    }
+
+    /// Issues new credentials if the trust policy still admits the person. Writes nothing to the Raft log, and can be
+    /// repeated.
+    package func renew(_ id: [UInt8], binding: String, from origin: SignInOrigin) async throws(SignInFailure) -> Grant {
+        try await withCurrentSettings { settings in
+            guard let session = try validSession(id), session.binding != nil else { throw SignInFailure.ended }
+            guard session.binding == binding else { throw SignInFailure.wrongBinding }
+            return try await grant(session, try admit(session, for: "RenewSignIn", from: origin, settings), as: "RenewSignIn", from: origin)
+        }
+    }
+
+    /// Signs out: ends the session, its credentials and all credentials derived from them. Succeeds if the session has
+    /// already ended.
+    package func end(_ id: [UInt8], binding: String, from origin: SignInOrigin) async throws(SignInFailure) {
+        try await withCurrentSettings { _ in
+            guard let session = try validSession(id) else { return }
+            guard session.binding == binding else { throw SignInFailure.wrongBinding }
+            try await propose(.end(id))
+            _ = await writeAuditRecord(fields("SignOut", of: session.person, role: session.role.arn, from: origin).with(.ok))
+        }
+    }
+
+    // MARK: Helpers
+
+    private func withCurrentSettings<Value>(_ body: (SignInSettings) async throws -> Value) async throws(SignInFailure) -> Value {
+        do {
+            try await services.handle.catchUpUnlessStalled()
+            guard let settings = try store.signInSettings() else { throw SignInFailure.disabled }
+            return try await body(settings)
+        } catch { throw error as? SignInFailure ?? .unavailable }
+    }
+
+    private func propose(_ command: SignInCommand) async throws {
+        switch try await services.handle.proposeAndWait(Command(command)) {
+        case .done: break
+        case .failed(.accessChanged): throw SignInFailure.usedOrExpired
+        default: throw SignInFailure.unavailable
+        }
+    }
+
+    private func validSession(_ id: [UInt8]) throws -> SignInSession? {
+        guard let session = try store.signIn(id), session.isValid(at: services.now(), try store.sessionKeys().keys) else { return nil }
+        return session
+    }
+
+    private func admit(_ session: SignInSession, for action: String, from origin: SignInOrigin, _ settings: SignInSettings) throws -> RoleTrustCheck {
+        try admit(session.person, to: session.role.arn, id: session.role.id, for: action, from: origin, settings)
+    }
+
+    /// - Parameter id: If given, the unique ID that the role must have.
+    private func admit(
+        _ person: Person, to arn: String, id: String? = nil, for action: String, from origin: SignInOrigin, _ settings: SignInSettings
+    ) throws -> RoleTrustCheck {
+        let account = try ResourceName(arn: arn).flatMap { AccountID($0.account) }.flatMap(services.identities.account)
+        let name = String(arn.split(separator: "/").last ?? "")
+        let admission = account.flatMap { RoleTrustCheck(of: person, toRole: name, in: $0, from: origin, settings, services) }
+        guard let admission, admission.role.arn == arn, id == nil || id == admission.role.id, admission.isAllowed else {
+            auditRefusal(action, of: person, role: id == nil ? admission?.role.arn : arn, from: origin)
+            throw SignInFailure.notAdmitted
+        }
+        return admission
+    }
+
+    private func grant(_ signIn: SignInSession, _ admission: RoleTrustCheck, as action: String, from origin: SignInOrigin) async throws -> Grant {
+        let (now, reference) = (services.now().millisecondsSince1970 / 1_000, signIn.reference)
+        guard now < reference.endsAt else { throw SignInFailure.ended }
+        var session = Session(
+            .role(id: signIn.role.id, name: signIn.role.name), name: reference.person, issuedAt: now,
+            expiresAt: min(now + Self.credentialSeconds, reference.endsAt))
+        (session.signIn, session.sourceIdentity, session.webIdentity) = (reference, reference.person, admission.identity)
+        let key = AccessKeyID.make(prefix: .temporary, account: reference.account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
+        let principal = Principal(.session(session), in: reference.account, accessKeyID: key, partition: services.scope.partition)
+        // Renewals count against their role's quota, like every other call by its sessions.
+        guard action == "SignIn" || services.quota.admits(principal, at: services.now()) else { throw SignInFailure.unavailable }
+        let credentials = try services.sessionKeys.tokens().issue(session, in: reference.account, accessKeyID: key)
+        var fields = fields(action, of: signIn.person, role: signIn.role.arn, from: origin)
+        fields.add(.issuedKey, key)
+        fields.add(.issuedTo, principal.arn)
+        fields.add(.detail, "client=\(signIn.client)")
+        guard await writeAuditRecord(fields.with(.ok)) else { throw SignInFailure.unavailable }
+        return Grant(session: signIn, credentials: credentials, arn: principal.arn, expiresIn: Int(session.expiresAt - now))
+    }
+
+    // MARK: Auditing
+
+    private func fields(_ action: String, of person: Person, role: String?, from origin: SignInOrigin) -> AuditFields {
+        var fields = AuditFields(.write, action, of: "signin", ["secondFactor": "\(person.hasSecondFactor)"])
+        fields.add(.callerType, "WebIdentityUser")
+        fields.add(.callerName, person.name)
+        fields.add(otherNames: person.facts.names)
+        fields.add(.callerID, "\(person.issuer):\(person.audience):\(person.subject)")
+        fields.add(.sourceIdentity, person.name)
+        fields.add(.account, role.flatMap { ResourceName(arn: $0)?.account })
+        fields.add(.resource, role)
+        fields.add(.address, origin.address)
+        fields.add(.userAgent, origin.userAgent)
+        return fields
+    }
+
+    /// Audits the refusal of a session's code or refresh token.
+    ///
+    /// - Returns: False if the session no longer exists, in which case there is no person to name and nothing is
+    ///   recorded.
+    func auditRefusal(_ action: String, ofSession id: [UInt8], _ message: String, from origin: SignInOrigin) -> Bool {
+        guard let session = try? store.signIn(id) else { return false }
+        auditRefusal(action, of: session.person, role: session.role.arn, message, from: origin)
+        return true
+    }
+
+    /// Anyone with an account at the provider can trigger these records, so they share the audit rate limit of callers
+    /// without permissions.
+    private func auditRefusal(_ action: String, of person: Person, role: String?, _ message: String? = nil, from origin: SignInOrigin) {
+        guard let recorder = services.recorder, recorder.trail.recording.isRecordingCalls else { return }
+        var fields = fields(action, of: person, role: role, from: origin).with(.denied)
+        fields.add(.errorCode, "AccessDenied")
+        fields.add(.errorMessage, message ?? (role == nil ? "No role admits the person." : "The role does not admit the person."))
+        if recorder.admits(refusal: fields) { recorder.trail.recordEvent(fields) }
+    }
+
+    /// - Returns: False if the record did not reach the disk and the audit trail is in strict mode.
+    private func writeAuditRecord(_ fields: AuditFields) async -> Bool {
+        guard let trail = services.recorder?.trail, trail.recording.isRecordingCalls else { return true }
+        return (try? await trail.recordEvent(fields).get()) == true || !trail.isStrict
+    }
+}

@@ -1,0 +1,169 @@
+internal import Access
+internal import NIOCore
+package import Policies
+internal import State
+
+/// The permissions that a caller needs for a call.
+package struct AccessRequirement: Sendable {
+    package let action: Action
+    /// See ``Operation/additionalPermissions(_:_:)``.
+    package var additionalPermissions: [RequiredPermission] = []
+    /// See ``Operation/condition(_:of:)``.
+    var condition: @Sendable (ConditionKey) -> ContextValue? = { _ in nil }
+    package let isReadOnly: Bool
+    /// Whether authorization may use this node's state without waiting for the read barrier. The call's ``Permit`` must
+    /// then cover everything that the decision depended on.
+    package fileprivate(set) var isOptimistic = false
+
+    /// Checks the action against the call's ``Call/resource``, and each additional permission against the resource that
+    /// it names.
+    ///
+    /// - Throws: AccessDeniedException.
+    package func require(of rights: CallerRights, _ call: Call) throws(APIError) { try require(of: rights, on: call.resource, call) }
+
+    /// Like ``require(of:_:)``, but with the call's resource already looked up.
+    package func require(of rights: CallerRights, on resource: Resource, _ call: Call) throws(APIError) {
+        let check = try AccessCheck(call, rights, on: resource, condition)
+        try check.require(action)
+        for permission in additionalPermissions {
+            let other = if let resource = permission.resource { try AccessCheck(call, rights, on: resource, condition) } else { check }
+            try other.require(Action(permission.action))
+        }
+    }
+}
+
+/// Authorizes and runs a call; retries if permissions change.
+///
+/// Permissions can change while the call is in progress. A read's result is therefore returned only if the caller is
+/// still authorized afterwards. A write carries the state that authorized it, and is rejected if that state has
+/// changed. In both cases the call is retried.
+struct AuthorizationAttempt<Value: Sendable>: Sendable {
+    let authorizer: Authorizer
+    var requirement: AccessRequirement
+    let call: Call
+    /// Runs the operation. Receives the call with its permit set.
+    let body: @Sendable (Call) throws(APIError) -> Reply<Value>
+    /// The remaining attempts, including this one.
+    var attemptsLeft = Authorizer.attemptsMax
+
+    func run() throws(APIError) -> Reply<Value> {
+        // Read the indexes before any state that authorization depends on. If they are the same at the end, that state
+        // has not changed.
+        let (index, accountIndex) = (authorizer.applier.accessIndex, authorizer.applier.accountIndex)
+        return try caughtUp(call).flatMap { call throws(APIError) in
+            try Reply.result { () throws(APIError) in try authorize(call) }.flatMap { decision throws(APIError) in
+                switch decision {
+                case .success(let allowed):
+                    return try Reply.result { () throws(APIError) in try body(allowed) }.flatMap { result throws(APIError) in
+                        try conclude(result, allowed, since: index)
+                    }
+                case .failure(let denial):
+                    // A permission that moves from one policy to another is never absent. But the caller's policies may
+                    // have been read before the move and the resource's policy after it, so retry if an account has
+                    // changed.
+                    guard authorizer.applier.accountIndex != accountIndex else { throw denial }
+                    return try retry(insteadOf: denial)
+                }
+            }
+        }
+    }
+
+    /// Runs an operation that is ``Operation/isOneProposal``. The first attempt skips the read barrier, because `apply`
+    /// rejects the write if the authorization was stale.
+    ///
+    /// Only successes are checked that way. A refusal may be based on stale state, or reveal something to a caller who
+    /// has lost access, so refusals fall back to ``run()``.
+    func runOptimistically() throws(APIError) -> Reply<Value> {
+        @Sendable func fallBack(after error: APIError) throws(APIError) -> Reply<Value> {
+            guard error == .accessChanged || !error.isServerFault else { throw error }
+            return try run()
+        }
+        var first = self
+        first.requirement.isOptimistic = true
+        do throws(APIError) {
+            return try first.authorize(call).flatMap(body).recover { try fallBack(after: APIError($0)) }
+        } catch {
+            return try fallBack(after: error)
+        }
+    }
+
+    private func conclude(_ result: Result<Value, APIError>, _ allowed: Call, since index: UInt64) throws(APIError) -> Reply<Value> {
+        if case .failure(let error) = result, error.isOutdated(for: allowed) { return try retry(insteadOf: error) }
+        guard authorizer.applier.accessIndex != index, result.revealsState(isRead: requirement.isReadOnly) else { return .now(try result.get()) }
+        // The result may reflect state that is newer than the authorization, so authorize again.
+        return try Reply.result { () throws(APIError) in
+            try caughtUp(allowed).flatMap { call throws(APIError) in try authorize(call) }
+        }.flatMap { decision throws(APIError) in
+            if case .failure(let denial) = decision { return try retry(insteadOf: denial) }
+            return .now(try result.get())
+        }
+    }
+
+    private func retry(insteadOf error: APIError) throws(APIError) -> Reply<Value> {
+        guard attemptsLeft > 1 else { throw error }
+        var next = self
+        next.attemptsLeft -= 1
+        return try next.run()
+    }
+
+    // MARK: Authorization
+
+    /// Returns the call once this node's state shows the permission changes that it has applied. The first attempt
+    /// waits only for the caller's account, which is nearly always enough; retries wait for all changes.
+    private func caughtUp(_ call: Call) throws(APIError) -> Reply<Call> {
+        try call.current().flatMap { call throws(APIError) in
+            if attemptsLeft == Authorizer.attemptsMax { return .now(call) }
+            return try call.withAPIErrors { () throws(StateFailure) in try call.state.read(nil) { _ in () } }.map { _ in call }
+        }
+    }
+
+    /// - Returns: The call with its permit set. The call stays bound to the resource that was found, even if another
+    ///   resource later takes that name.
+    private func authorize(_ call: Call) throws(APIError) -> Reply<Call> {
+        // Read the rights before the resource, so that a write is rejected if anything changes from here on.
+        let rights = try authorizer.rights(of: call)
+        var call = call
+        call.state.permit = Permit(accounts: [rights.basis, rights.sourceAccountBasis].compactMap { $0 })
+        if case .other(let resource) = call.resource { return try resource.authorize(requirement, rights, call) }
+        try requirement.require(of: rights, call)
+        return .now(call)
+    }
+}
+
+extension APIError {
+    /// Whether this is a 5xx error. Such an error reveals nothing to the caller, and leaves it unknown whether a write
+    /// was applied.
+    fileprivate var isServerFault: Bool { code.wire.status >= 500 }
+
+    /// Whether the call failed because its authorization is stale. In that case the call had no effect.
+    fileprivate func isOutdated(for call: Call) -> Bool {
+        if self == .accessChanged { return true }
+        guard case .other(let resource) = call.resource else { return false }
+        return resource.isOutdated(by: self)
+    }
+}
+
+extension Result where Failure == APIError {
+    /// Whether the result reveals state that authorization has not covered. A successful write is covered by
+    /// ``Mutation/permit``.
+    fileprivate func revealsState(isRead: Bool) -> Bool {
+        switch self {
+        case .success: isRead
+        case .failure(let error): !error.isServerFault
+        }
+    }
+}
+
+extension Reply {
+    /// Wraps the value or error of `body` in a `Result`, for callers that continue in either case.
+    package static func result(_ body: () throws(APIError) -> Reply) -> Reply<Result<Value, APIError>> {
+        do throws(APIError) {
+            switch try body() {
+            case .now(let value): return .now(.success(value))
+            case .later(let future): return .later(future.map { .success($0) }.recover { .failure(APIError($0)) })
+            }
+        } catch {
+            return .now(.failure(error))
+        }
+    }
+}

@@ -1,0 +1,50 @@
+package import Policies
+package import State
+
+/// A component that describes what governs access to a service's resources, so that `conclave access explain` can
+/// evaluate hypothetical calls.
+package protocol ResourceExplainer: Component {
+    /// The ``Service/name``. This component is consulted for each action of that service on any resource except `*`.
+    var service: String { get }
+
+    /// - Parameters:
+    ///   - text: A resource name or an ARN.
+    ///   - account: The caller's account.
+    /// - Throws: ``OperatorError`` if `text` does not name a resource that the action applies to.
+    func resource(named text: String, for action: Action, of account: AccountID) throws -> ResourceAccessDetails
+}
+
+/// Everything that affects access to a resource, apart from the caller's own policies.
+package struct ResourceAccessDetails {
+    /// A KMS key that the service uses on the caller's behalf.
+    package struct Key {
+        /// The key's name, in any form that `KeyId` accepts.
+        package let name: String
+        package let action: Action
+        package let context: [Tag]
+        /// How messages refer to the key, such as `the secret's key`.
+        package let displayName: String
+
+        package init(name: String, action: Action, context: [Tag], displayName: String) {
+            (self.name, self.action, self.context, self.displayName) = (name, action, context, displayName)
+        }
+    }
+
+    package let name: ResourceName
+    package let arn: String
+    /// The service's condition keys whose values vary from request to request.
+    package let requestKeys: Set<ConditionKey>
+    /// The resource's tags and other condition keys.
+    package var conditions: ConditionValues = { _ in nil }
+    package var key: Key?
+    /// A permission that the same call needs on another resource.
+    package var dependency: (action: String, resource: String)?
+    /// A reason why the call fails regardless of policies, and the change that would fix it.
+    package var obstacle: (reason: String, change: String)?
+    /// A caveat to show with the explanation.
+    package var note: String?
+
+    package init(name: ResourceName, arn: String, requestKeys: Set<ConditionKey>) {
+        (self.name, self.arn, self.requestKeys) = (name, arn, requestKeys)
+    }
+}

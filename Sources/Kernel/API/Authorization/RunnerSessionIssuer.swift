@@ -1,0 +1,16 @@
+package import Access
+package import Policies
+
+/// The ``Component`` that issues sessions which are valid only while a runner holds its claim on some work. If no
+/// capability provides this component, such sessions are refused.
+package protocol RunnerSessionIssuer: Component {
+    /// Checks that the runner still holds the claim.
+    ///
+    /// - Returns: The call, after the read barrier.
+    /// - Throws: UnrecognizedClientException if the claim has ended.
+    func requireActiveClaim(_ claim: Session.RunnerClaim, _ call: Call) throws(APIError) -> Reply<Call>
+
+    /// Returns a clearer message if a session policy that this component wrote caused the refusal; otherwise `refusal`
+    /// unchanged.
+    func clarify(_ refusal: String, of action: Action, to principal: Principal) -> String
+}

@@ -1,0 +1,78 @@
+internal import Access
+internal import Crypto
+internal import Encodings
+internal import Logging
+internal import Raft
+internal import State
+internal import Synchronization
+internal import Telemetry
+
+/// Authenticates a joining node as a Kubernetes pod, and determines which lost node it replaces. Checks that depend on
+/// the replicated state are left to ``AdmitPod``.
+final class PodAuthenticator: Sendable {
+    let store: StateStore
+    let keyFetcher: IssuerKeyFetcher
+    let logger: Logger
+    /// Whether a node has been unreachable from all members for long enough that another node may replace it. Called
+    /// only for active nodes.
+    let isLost: @Sendable (NodeID) async -> Bool
+    /// Rate-limits logging, since callers are unauthenticated.
+    private let logLimiter = Mutex(RateLimiter())
+
+    init(store: StateStore, keyFetcher: IssuerKeyFetcher, logger: Logger, isLost: @escaping @Sendable (NodeID) async -> Bool) {
+        (self.store, self.keyFetcher, self.logger, self.isLost) = (store, keyFetcher, logger, isLost)
+    }
+
+    /// - Parameters:
+    ///   - node: The joining node's description of itself.
+    ///   - token: The service account token that the node presented.
+    func check(_ node: NewNode, token: SecretBytes, now: Timestamp) async throws(JoinRefusal) -> AdmitPod {
+        let (trust, nodes): (PodTrust?, [NodeRecord])
+        do { (trust, nodes) = (try store.podTrust(), try store.nodes()) } catch { throw .unavailable }
+        guard let trust else { throw refusal("no pod may join by its token; see 'conclave cluster pods trust'") }
+        let pod = try await pod(of: token, by: trust, now: now)
+        guard node.peerAddress.firstLabel == pod.name else { throw .podNameWrong }
+        var admission = AdmitPod(node: node, trust: trust.digest)
+        let name = "\(pod.name)/\(pod.uid)"
+        admission.node.name = name
+        // Compare the full host name, because a node with the same pod name at another site is not a predecessor.
+        let predecessor = nodes.first { $0.state == .active && $0.peerAddress.host == node.peerAddress.host && !$0.publicKeys.contains(node.publicKey) }
+        if let predecessor, await isLost(predecessor.id) {
+            logger.notice("a joining pod replaces a lost node", metadata: ["pod": "\(name)", "node": "\(predecessor.id)"])
+            admission.lost = predecessor.id
+        }
+        return admission
+    }
+
+    private func pod(of text: SecretBytes, by trust: PodTrust, now: Timestamp) async throws(JoinRefusal) -> WebIdentity.Pod {
+        let (token, identity): (WebIdentityToken, WebIdentity)
+        do { token = try WebIdentityToken(text.revealed, now: now.millisecondsSince1970 / 1_000) } catch { throw refusal(error.message) }
+        let keys = try await keys(for: token, by: trust)
+        do { identity = try token.verify(by: keys, audiences: [trust.audience]) } catch { throw refusal(error.message) }
+        guard identity.issuer == trust.issuer else { throw refusal("token issuer does not match the trusted issuer") }
+        guard identity.subject == trust.subject else { throw refusal("token subject does not match the trusted service account") }
+        guard let pod = identity.pod else { throw refusal("token is not bound to a pod") }
+        guard pod.name.utf8.count + pod.uid.utf8.count < StateLimits.nodeNameBytesMax else { throw refusal("the pod's name is too long") }
+        return pod
+    }
+
+    private func keys(for token: WebIdentityToken, by trust: PodTrust) async throws(JoinRefusal) -> JSONWebKeySet {
+        guard trust.usesFetchedKeys else {
+            guard let keys = try? JSONWebKeySet(trust.keySet) else { throw .unavailable }
+            return keys
+        }
+        // Check the issuer first, so that a token from another issuer cannot trigger a fetch.
+        guard token.issuer == trust.issuer else { throw refusal("token issuer does not match the trusted issuer") }
+        do { return try await keyFetcher.keys(for: token) } catch { throw refusal("token signing key cannot be fetched: \(error)") }
+    }
+
+    /// Logs the reason, and returns a generic refusal that does not reveal it.
+    private func refusal(_ reason: String) -> JoinRefusal {
+        // Rate-limit by the reason's first 16 characters, which distinguish the kinds of failure and never come from
+        // the token.
+        if let suppressed = logLimiter.withLock({ $0.admit(String(reason.prefix(16))) }) {
+            logger.warning("the token of a pod is refused", metadata: ["reason": "\(reason)", "suppressed": "\(suppressed)"])
+        }
+        return .podRefused
+    }
+}

@@ -1,0 +1,72 @@
+package import API
+internal import FoundationEssentials
+package import Logging
+package import NIOCore
+package import State
+internal import Synchronization
+
+/// Holds this node's findings. Logs when each begins and ends, and provides them to the metric and to other nodes.
+/// Thread-safe.
+package final class FindingRegistry: Sendable {
+    private let trackers = Mutex<[String: FindingTracker]>([:])
+    private let complete = Atomic(false)
+    private let logger: Logger
+    private let graceMax: Swift.Duration?
+
+    /// - Parameter graceMax: Caps all grace periods, so that tests need not wait long for a finding.
+    package init(logger: Logger, graceMax: Swift.Duration? = nil) {
+        self.logger = logger
+        self.graceMax = graceMax
+    }
+
+    /// Replaces the previous findings of a check.
+    package func update(_ found: [Finding], by check: String, at time: Timestamp) {
+        for change in trackers.withLock({ $0[check, default: FindingTracker(graceMax: graceMax)].update(found, at: .now, time: time) }) { log(change) }
+    }
+
+    /// Whether every check has finished its first round. Until then, an empty list does not mean that all is well.
+    var isComplete: Bool {
+        get { complete.load(ordering: .acquiring) }
+        set { complete.store(newValue, ordering: .releasing) }
+    }
+
+    var shown: [Finding] { trackers.withLock { $0.values.map(\.shown) }.flatMap { $0 } }
+
+    func firstSeenTime(of finding: Finding) -> Timestamp? { trackers.withLock { $0.values.compactMap { $0.firstSeenTime(of: finding) }.min() } }
+
+    /// The findings as sent to other nodes: a JSON array, or `null` until the list is complete.
+    package var encoded: ByteBuffer {
+        // Encoding numbers and strings cannot fail.
+        ByteBuffer(bytes: (try? JSONEncoder().encode(isComplete ? shown : nil)) ?? Data())
+    }
+
+    package func addMetrics(to page: inout MetricsPage) {
+        let counts = Dictionary(shown.map { ([$0.code, $0.severity.rawValue], $0.count) }, uniquingKeysWith: +)
+            .sorted { $0.key.lexicographicallyPrecedes($1.key) }
+        page.add(
+            "conclave_findings", .gauge, "What needs attention, as this node sees it; 'conclave status' shows the details.",
+            counts.map { (labels: [("code", $0.key[0]), ("severity", $0.key[1])], value: $0.value) })
+    }
+
+    private func log(_ change: FindingTracker.Change) {
+        let finding = change.finding
+        var metadata: Logger.Metadata = ["code": "\(finding.code)", "severity": "\(finding.severity.rawValue)"]
+        if finding.isConfidential {
+            metadata["count"] = "\(change.kind == .ends ? 0 : finding.count)"
+        } else {
+            metadata["subject"] = "\(finding.subject)"
+            if change.kind == .begins { (metadata["text"], metadata["advice"]) = ("\(finding.text)", "\(finding.advice)") }
+        }
+        let level: Logger.Level =
+            switch finding.severity {
+            case .critical: .error
+            case .warning: .warning
+            case .advice: .info
+            }
+        switch change.kind {
+        case .begins: logger.log(level: level, "a finding begins", metadata: metadata)
+        case .countChanges: logger.log(level: level, "a finding has a new count", metadata: metadata)
+        case .ends: logger.log(level: min(level, .notice), "a finding ends", metadata: metadata)
+        }
+    }
+}

@@ -1,0 +1,71 @@
+internal import State
+
+/// Tracks one check's findings across rounds: when each was first seen, and whether its grace period is over. Does no
+/// I/O.
+struct FindingTracker: Sendable {
+    /// A change that should be logged.
+    struct Change: Equatable {
+        enum Kind { case begins, countChanges, ends }
+
+        let kind: Kind
+        /// A confidential finding stands for all findings of its code and severity, and carries their total count.
+        let finding: Finding
+    }
+
+    private struct ObservationTime {
+        let instant: ContinuousClock.Instant
+        let time: Timestamp
+    }
+
+    private struct LogKey: Hashable {
+        let code: String
+        let severity: Finding.Severity
+        /// Nil for confidential findings.
+        let identity: Finding.Identity?
+    }
+
+    private let graceMax: Swift.Duration?
+    private var firstSeen: [Finding.Identity: ObservationTime] = [:]
+    /// The findings whose grace period is over, most severe first.
+    private(set) var shown: [Finding] = []
+
+    /// - Parameter graceMax: Caps all grace periods.
+    init(graceMax: Swift.Duration? = nil) { self.graceMax = graceMax }
+
+    /// Replaces the findings with those of the latest round, and returns the changes to log.
+    ///
+    /// - Parameter instant: Monotonic time for grace periods, so that changes of the wall clock do not affect them.
+    /// - Parameter time: Becomes `since` of a new finding that has none.
+    mutating func update(_ found: [Finding], at instant: ContinuousClock.Instant, time: Timestamp) -> [Change] {
+        let (found, before) = (found.merged.truncated, shown)
+        let now = ObservationTime(instant: instant, time: time)
+        firstSeen = Dictionary(found.map { ($0.identity, firstSeen[$0.identity] ?? now) }) { first, _ in first }
+        shown = found.filter { instant - (firstSeen[$0.identity] ?? now).instant >= min($0.grace, graceMax ?? $0.grace) }.map { finding in
+            var finding = finding
+            finding.since = finding.since ?? firstSeenTime(of: finding)
+            return finding
+        }
+        return Self.changes(from: Self.groupedForLog(before), to: Self.groupedForLog(shown))
+    }
+
+    /// When the finding was first seen, even if it is not shown yet.
+    func firstSeenTime(of finding: Finding) -> Timestamp? { firstSeen[finding.identity]?.time }
+
+    private static func groupedForLog(_ findings: [Finding]) -> [LogKey: Finding] {
+        let keys = findings.map { LogKey(code: $0.code, severity: $0.severity, identity: $0.isConfidential ? nil : $0.identity) }
+        return Dictionary(zip(keys, findings)) { first, other in
+            var sum = first
+            sum.count += other.count
+            return sum
+        }
+    }
+
+    private static func changes(from old: [LogKey: Finding], to new: [LogKey: Finding]) -> [Change] {
+        let ended = old.filter { new[$0.key] == nil }.map { Change(kind: .ends, finding: $0.value) }
+        return ended
+            + new.compactMap { key, finding in
+                guard let former = old[key] else { return Change(kind: .begins, finding: finding) }
+                return finding.isConfidential && finding.count != former.count ? Change(kind: .countChanges, finding: finding) : nil
+            }
+    }
+}

@@ -1,0 +1,68 @@
+package import AWSClient
+package import ArgumentParser
+package import CommandLine
+internal import Crypto
+
+/// The options of a read-only command, which queries either the node on this machine or the API.
+package struct AdminQueryOptions: ParsableArguments {
+    @Option(help: "Directory of a node that runs on this machine. (or CONCLAVE_DATA_DIR) Without one, the command calls the API.")
+    package var dataDir: String?
+
+    @Option(help: "Output: text or json.")
+    package var format = OutputFormat.text
+
+    @OptionGroup(title: "From another machine (default: the AWS_... variables)") var identity: IdentityOptions
+
+    package init() {}
+
+    /// Selects the transport. A flag overrides an environment variable. Among variables the data directory wins, since
+    /// an operator's shell often has both.
+    package func connect() throws -> QueryTransport {
+        if let flag = identity.givenFlag {
+            guard dataDir == nil else {
+                throw CommandFailure(description: "--data-dir asks the node on this machine, and \(flag) is for the API; give only one of them")
+            }
+        } else if dataDir != nil || EnvironmentVariables.text(EnvironmentVariables.name(of: "data-dir")) != nil {
+            return .node(AdminClient(directory: try DataDirectory(flag: dataDir)))
+        }
+        let source = try identity.source()
+        guard source.given("endpoint-url") != nil else {
+            throw CommandFailure(
+                description: "no data directory: give --data-dir, or CONCLAVE_DATA_DIR; from another machine give --endpoint-url, or AWS_ENDPOINT_URL"
+            )
+        }
+        return .api(ReconnectingClient(try ClientSettings(source), answerByteCountMax: QueryTransport.answerByteCountMax))
+    }
+}
+
+/// The channel over which a command sends its admin queries: the admin socket or the API.
+package enum QueryTransport: Sendable {
+    case node(AdminClient)
+    case api(ReconnectingClient)
+
+    static let answerByteCountMax = 8 << 20
+
+    /// Returns the API's URL, for commands in advice; nil if the node does not report it.
+    package func endpoint() -> String? {
+        switch self {
+        case .api(let client): return client.endpoint.url
+        case .node(let node):
+            guard let status = try? node.status().status else { return nil }
+            return status.nodes.first { $0.id == status.node }.map { "https://\($0.apiAddress)" }
+        }
+    }
+
+    /// - Throws: ``NodeNotRunning`` or a retryable `ClientFailure` if no node responds; otherwise the node's refusal.
+    package func send<Query: AdminQuery>(_ query: Query) async throws -> Query.Answer {
+        switch self {
+        case .node(let node):
+            return try await query.send(node)
+        case .api(let client):
+            let json = try await client.call(Query.name, JSONText.bytes(query), allowsStaleRead: !Query.requiresQuorum)
+            guard let answer = try? JSONText.value(Query.Answer.self, from: json) else {
+                throw CommandFailure(description: "the answer cannot be read; run the same release of conclave as the cluster")
+            }
+            return answer
+        }
+    }
+}

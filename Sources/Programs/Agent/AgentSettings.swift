@@ -1,0 +1,51 @@
+internal import AWSClient
+internal import CommandLine
+internal import Glibc
+internal import Logging
+internal import Processes
+
+/// The `--secret` and `--template` flags.
+struct FileFlags: Sendable {
+    var secrets: [String] = []
+    var templates: [String] = []
+}
+
+/// The settings for what the agent does with its credentials: serve them, maintain files, and reload the application.
+struct AgentSettings: Sendable {
+    /// `listen`: loopback address and port of the credentials endpoint; `none` for no endpoint. Port 0 lets the system choose.
+    var listener: CredentialsListener?
+    /// The files to maintain, from `--secret` and `--template`, and from `secrets` and `templates` in the configuration
+    /// file.
+    var files: [ManagedFile]
+    /// `refresh-seconds`: how often the secrets are polled, even while the cluster pushes changes.
+    var refreshSeconds: Int?
+    /// `reload-pid-file`, `reload-signal`, `reload-command`: how the application is notified of new values.
+    var reload: ReloadAction
+    /// `log-level`. Default info.
+    var logLevel = Logger.Level.info
+
+    /// Reads the templates.
+    ///
+    /// - Throws: ``CommandFailure`` for an unusable setting or template.
+    init(_ source: ClientSettingsSource, flags: FileFlags) throws(CommandFailure) {
+        listener = try CredentialsListener(source)
+        var (secrets, templates) = (source.file?.secrets ?? [], source.file?.templates ?? [])
+        for text in flags.secrets { secrets.append(try RawSetting(text: text, origin: "--secret").parse(SecretFileSpec.read)) }
+        for text in flags.templates { templates.append(try RawSetting(text: text, origin: "--template").parse(TemplateFileSpec.read)) }
+        files = secrets.map { ManagedFile($0) }
+        for template in templates { files.append(try ManagedFile(template)) }
+        var paths: Set<String> = []
+        for managed in files where !paths.insert(managed.file.path).inserted {
+            throw CommandFailure(description: "'\(managed.file.path)' is the path of two \(managed.templatePath == nil ? "secrets" : "files")")
+        }
+        refreshSeconds = try source.read("refresh-seconds", SettingParser.number(in: 1...86_400))
+        reload = ReloadAction(
+            pidFile: try source.read("reload-pid-file", SettingParser.path), signal: try source.read("reload-signal", SettingParser.signal) ?? SIGHUP,
+            command: try source.read("reload-command", SettingParser.path))
+        if let level = try source.read("log-level", SettingParser.logLevel) { logLevel = level }
+        guard listener != nil || !files.isEmpty else {
+            if source.file?.isEmpty == true { throw source.missing("secret to keep in a file", advice: "give --secret") }
+            throw CommandFailure(description: "nothing to do: listen is 'none', and there is no secret to keep in a file")
+        }
+    }
+}

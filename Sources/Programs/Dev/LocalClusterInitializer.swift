@@ -1,0 +1,56 @@
+internal import AWSClient
+internal import ArgumentParser
+internal import CommandLine
+internal import Crypto
+internal import Glibc
+internal import JSON
+internal import Operator
+internal import Processes
+
+/// Creates the first node of a local cluster by running `conclave operator init` in a separate process, which holds the
+/// lock on the node's data.
+enum LocalClusterInitializer {
+    /// An upper bound on the output of `init`.
+    private static let outputByteCountMax = 4_096
+
+    /// - Parameter variables: The environment variables to pass on, in addition to the secret access key.
+    /// - Returns: The first account, and its root user's access key.
+    /// - Throws: `ExitCode` if `init` fails; it has printed the reason itself.
+    static func make(
+        _ node: LocalNode, region: String, account: String?, accessKeyID: String?, variables: Set<String>
+    ) throws -> (account: String, key: AccessCredentials) {
+        var arguments = ["operator", "init", "--format", "json", "--data-dir", node.directory.path, "--region", region]
+        arguments += ["--listen", try node.address(.api), "--peer-listen", try node.address(.peers)]
+        if let account { arguments += ["--account", account] }
+        if let accessKeyID { arguments += ["--access-key-id", accessKeyID] }
+        let answer = try run(arguments, variables.union([EnvironmentVariables.secretAccessKey]))
+        let members = try JSONReader.read(answer.bytes, secretMembers: ["secret_access_key"])
+        guard case .string(let id)? = members["access_key_id"], case .secret(let secret)? = members["secret_access_key"],
+            let account = members["account"]?.text
+        else {
+            preconditionFailure("`operator init` prints all three")
+        }
+        return (account, AccessCredentials(accessKeyID: id, secret: secret))
+    }
+
+    private static func run(_ arguments: [String], _ variables: Set<String>) throws -> SecretBytes {
+        var ends: [CInt] = [0, 0]
+        guard pipe(&ends) == 0 else { throw CommandFailure(description: "cannot make a pipe: \(String(cString: strerror(errno)))") }
+        defer { close(ends[0]) }
+        let process: pid_t
+        do {
+            defer { close(ends[1]) }
+            process = try ChildProcess.startConclave(arguments, variables: variables, output: ends[1], error: STDERR_FILENO)
+        }
+        var text = [UInt8](repeating: 0, count: outputByteCountMax)
+        defer { text.withUnsafeMutableBytes { wipe($0) } }
+        var count = 0
+        while case let more = text.withUnsafeMutableBytes({ read(ends[0], $0.baseAddress! + count, $0.count - count) }), more != 0 {
+            if more > 0 { count += more } else if errno != EINTR { break }
+        }
+        var status: CInt = 0
+        while waitpid(process, &status, 0) < 0, errno == EINTR {}
+        guard status == 0 else { throw ExitCode.failure }
+        return text.withUnsafeBytes { SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0.prefix(count))) }
+    }
+}

@@ -1,0 +1,87 @@
+internal import AWSClient
+internal import ArgumentParser
+internal import CommandLine
+internal import JSON
+
+/// Makes one command's API calls for one secret.
+struct SingleSecretClient {
+    static let notFound = "ResourceNotFoundException"
+    static let denied = "AccessDeniedException"
+
+    /// The secret's name or ARN.
+    var id: String
+    var client: FailoverClient
+
+    /// - Throws: `ValidationError` for a reference to a member, a version or a parameter, which only `get` accepts.
+    init(_ id: String, _ options: ClientOptions) throws {
+        let reference = try RawSetting(text: id, origin: "SECRET").parse(ValueReference.parse)
+        guard reference.source.kind == .secret else { throw ValidationError("this command takes only secrets; for a parameter, use 'aws ssm'") }
+        guard reference == ValueReference(id: id) else {
+            throw ValidationError("this command takes the name or ARN of a whole secret; to change one member, use 'conclave secret edit NAME'")
+        }
+        (self.id, client) = (id, try options.client())
+    }
+
+    init(of reference: ValueReference, _ options: ClientOptions) throws { (id, client) = (reference.source.id, try options.client()) }
+
+    /// Sends a request for the secret. An error response is returned, not thrown.
+    mutating func send(_ operation: String, _ write: (inout JSONWriter) -> Void = { _ in }) async throws -> SecretsAnswer {
+        try await client.call(operation) { [id] json in
+            json.member("SecretId", id)
+            write(&json)
+        }
+    }
+
+    @discardableResult
+    mutating func call(_ operation: String, _ write: (inout JSONWriter) -> Void = { _ in }) async throws -> JSONValue {
+        try await accept(try await send(operation, write))
+    }
+
+    mutating func accept(_ answer: SecretsAnswer) async throws -> JSONValue {
+        do throws(ClientFailure) { return try answer.accepted() } catch { throw await explained(error.withContext("'\(id)'")) }
+    }
+
+    mutating func read(_ reference: ValueReference) async throws -> FetchedVersion {
+        let readings = try await client.read([reference])
+        do throws(ClientFailure) { return try readings.version(of: reference) } catch {
+            throw reference.source.kind == .secret ? await explained(error) : CommandFailure(description: error.description)
+        }
+    }
+
+    /// Makes version `new` current, provided that `old` is still current. The cluster checks and updates atomically.
+    mutating func moveCurrent(from old: String, to new: String) async throws -> SecretsAnswer {
+        try await send("UpdateSecretVersionStage") { json in
+            json.member("VersionStage", VersionPlan.currentLabel)
+            json.member("RemoveFromVersionId", old)
+            json.member("MoveToVersionId", new)
+        }
+    }
+
+    private mutating func explained(_ failure: ClientFailure) async -> CommandFailure {
+        // AWS has no error code of its own for a deleted secret.
+        if failure.code == "InvalidRequestException", failure.description.contains("marked for deletion") {
+            return CommandFailure(description: "\(failure)\n'conclave secret restore \(id)' brings it back.")
+        }
+        // A caller whose access is limited to certain names gets AccessDeniedException for a mistyped one.
+        guard failure.code == Self.notFound || failure.code == Self.denied else { return CommandFailure(description: failure.description) }
+        let suggestion = await client.suggestion(for: id)
+        return CommandFailure(description: failure.description + (suggestion.map { "\n\($0)" } ?? ""))
+    }
+}
+
+/// The `--format json` output of a command that changes a secret.
+struct SecretOutcome: Encodable {
+    let name: String
+    let arn: String
+    var versionId: String?
+    var created: Bool?
+    var changed: Bool?
+    var deletionDate: String?
+
+    init(name: String, arn: String, versionId: String?) { (self.name, self.arn, self.versionId) = (name, arn, versionId) }
+
+    init(_ answer: JSONValue) {
+        self.init(name: answer["Name"]?.text ?? "", arn: answer["ARN"]?.text ?? "", versionId: answer["VersionId"]?.text)
+        deletionDate = answer.time("DeletionDate")
+    }
+}

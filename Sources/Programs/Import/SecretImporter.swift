@@ -1,0 +1,254 @@
+internal import AWSClient
+internal import CommandLine
+internal import Crypto
+internal import FoundationEssentials
+internal import JSON
+
+/// Imports secrets into the cluster one at a time, using only the public API.
+///
+/// Existing secrets are compared label by label, so that the next run completes an interrupted one.
+struct SecretImporter {
+    /// The limit is in bytes, even for string values (Secrets Manager quotas).
+    private static let valueBytesMax = 65_536
+
+    var cluster: SecretsClient
+    let isDryRun: Bool
+    private let overwrites: Bool
+
+    init(into cluster: SecretsClient, isDryRun: Bool, overwrites: Bool) {
+        self.cluster = cluster
+        self.isDryRun = isDryRun
+        self.overwrites = overwrites
+    }
+
+    /// - Throws: ``ClientFailure`` if the cluster does not respond.
+    mutating func importItem(_ item: ImportItem) async throws -> ImportReport.Entry {
+        do {
+            let secret = try item.secret.get()
+            try Self.check(secret, name: item.name)
+            return try await importSecret(secret, item.name)
+        } catch let objection as InvalidValue {
+            return ImportReport.Entry(name: item.name, result: .refused, reason: objection.reason)
+        }
+    }
+
+    /// Checks the cluster's limits up front, so that a dry run reports violations and no secret is left half imported.
+    private static func check(_ secret: ImportedSecret, name: String) throws(InvalidValue) {
+        guard SecretLimits.isValidName(name) else {
+            throw InvalidValue("cannot be the name of a secret: that has 1 to 512 letters, digits and characters of -/_+=.@!")
+        }
+        for tag in secret.tags where !(1...128).contains(tag.key.unicodeScalars.count) || tag.value.unicodeScalars.count > 256 {
+            throw InvalidValue("has a tag that is too long: a key has up to 128 characters, and a value up to 256")
+        }
+        guard secret.tags.count <= SecretLimits.tagsMax else {
+            throw InvalidValue("has \(secret.tags.count) tags, and a secret can have \(SecretLimits.tagsMax)")
+        }
+        for version in secret.versions + secret.history {
+            guard version.value.bytes.count > 0 else { throw InvalidValue("is empty, and the value of a secret has at least one character") }
+            guard version.value.bytes.count <= valueBytesMax else {
+                throw InvalidValue("is too long: the value of a secret has at most \(valueBytesMax) bytes")
+            }
+        }
+    }
+
+    /// Checks the rules that the cluster applies to a new secret.
+    private static func checkCreation(of secret: ImportedSecret, name: String) throws(InvalidValue) {
+        guard !name.contains("!") else { throw InvalidValue("has a '!' in its name, which only AWS's own services may give to a secret") }
+        for tag in secret.tags where tag.key.lowercased().hasPrefix("aws:") {
+            throw InvalidValue("has the tag '\(tag.key)', and keys that begin with 'aws:' are reserved; rename it in the source")
+        }
+    }
+
+    /// Checks that the existing secret can be written, given its DescribeSecret response.
+    private static func checkChange(of found: SecretsAnswer) throws(InvalidValue) {
+        let region = found.members?["ARN"]?.text?.split(separator: ":").dropFirst(3).first.map { String($0) }
+        if let primary = found.members?["PrimaryRegion"]?.text, primary != region {
+            throw InvalidValue("is a replica in this cluster; import it into its primary region, \(primary)")
+        }
+        guard found.members?["CrossAccountPrimary"] == nil else {
+            throw InvalidValue("is a replica of another account's secret; import it into that account")
+        }
+    }
+
+    /// - Parameter labels: The labels of both the source's secret and the cluster's.
+    private static func checkCount(of labels: Set<String>, writesHistory: Bool) throws(InvalidValue) {
+        let own = labels.subtracting([VersionPlan.currentLabel, VersionPlan.previousLabel, "AWSPENDING"])
+        guard own.count <= SecretLimits.labelsMax else {
+            throw InvalidValue("would have \(own.count) labels with those in the cluster, and a secret can have \(SecretLimits.labelsMax)")
+        }
+        if writesHistory, own.union([temporaryLabel]).count > SecretLimits.labelsMax {
+            throw InvalidValue(
+                "would have \(own.count + 1) labels while its history is written, and a secret can have \(SecretLimits.labelsMax); "
+                    + "remove a label, or import it without --history")
+        }
+    }
+
+    private mutating func importSecret(_ secret: ImportedSecret, _ name: String) async throws -> ImportReport.Entry {
+        let found = try await cluster.call("DescribeSecret") { $0.member("SecretId", name) }
+        let isNew = found.code == "ResourceNotFoundException"
+        if !isNew { try found.requireSuccess() }
+        guard found.members?["DeletedDate"] == nil else {
+            throw InvalidValue("is scheduled for deletion in the cluster; 'aws secretsmanager restore-secret' brings it back")
+        }
+        let secret = isNew ? secret.withImpliedPrevious : secret
+        let (missing, different) = try await compare(secret, name, with: found.labels)
+        if !different.isEmpty, !overwrites {
+            return ImportReport.Entry(
+                name: name, result: .different,
+                reason: "has another value in the cluster (\(different.joined(separator: ", "))); --overwrite replaces it")
+        }
+        let history = try await planHistory(of: secret, name, isNew: isNew)
+        if !isNew, missing.isEmpty, different.isEmpty, history == nil { return ImportReport.Entry(name: name, result: .equal) }
+        if isNew { try Self.checkCreation(of: secret, name: name) } else { try Self.checkChange(of: found) }
+        try Self.checkCount(of: found.labels.union(missing), writesHistory: history != nil)
+        // A new current version moves AWS's own labels, so all other labels must be reassigned too.
+        let changed = missing + different
+        let writesAllVersions = changed.contains(VersionPlan.currentLabel)
+        let versions = secret.versions.filter { writesAllVersions || $0.labels.contains(where: changed.contains) }
+        var writes = VersionPlan(versions.map { writesAllVersions ? $0.labels : $0.labels.filter(changed.contains) }).writes.map {
+            (version: versions[$0.place], labels: $0.labels)
+        }
+        if isNew {
+            let first = try await takeFirstVersion(from: &writes, isTagged: !secret.tags.isEmpty, name)
+            if isDryRun { try await predictCreation(of: secret, name) } else { try await create(secret, with: first?.version, name) }
+            if let (version, labels) = first {
+                let unattached = try await attach(labels.filter { $0 != VersionPlan.currentLabel }, to: version, name)
+                if !unattached.isEmpty { writes.insert((version, unattached), at: 0) }
+            }
+        }
+        if isDryRun {
+            try await predictWrites(writes.map(\.labels), name)
+        } else {
+            for (version, labels) in writes { try await write(version, labels, name) }
+        }
+        if let history { try await importHistory(history, name) }
+        return ImportReport.Entry(name: name, result: isNew ? .created : different.isEmpty ? .completed : .overwritten)
+    }
+
+    /// Returns the labels that the cluster's secret lacks, and those that point to a different value there.
+    private mutating func compare(
+        _ secret: ImportedSecret, _ name: String, with labels: Set<String>
+    ) async throws -> (missing: [String], different: [String]) {
+        var (missing, different): ([String], [String]) = ([], [])
+        for version in secret.versions {
+            for label in version.labels {
+                guard labels.contains(label) else {
+                    missing.append(label)
+                    continue
+                }
+                let answer = try await cluster.call("GetSecretValue") { json in
+                    json.member("SecretId", name)
+                    json.member("VersionStage", label)
+                }
+                try answer.requireSuccess()
+                if answer.value != version.value { different.append(label) }
+            }
+        }
+        return (missing, different)
+    }
+
+    /// Picks the version to send with CreateSecret, so that a missing permission cannot leave a secret without a value.
+    ///
+    /// CreateSecret can only label it AWSCURRENT, so a version with more labels is left to PutSecretValue if that is
+    /// certain to be allowed. With tags it is never certain, since a policy on tags applies only once the secret
+    /// exists.
+    private mutating func takeFirstVersion(
+        from writes: inout [(version: ImportedSecret.Version, labels: [String])], isTagged: Bool, _ name: String
+    ) async throws -> (version: ImportedSecret.Version, labels: [String])? {
+        guard let labels = writes.first?.labels, labels.contains(VersionPlan.currentLabel) else { return nil }
+        if labels.count > 1, !isTagged, try await canWrite(labels, name) { return nil }
+        return writes.removeFirst()
+    }
+
+    /// Adds labels to the version that was sent with CreateSecret.
+    ///
+    /// - Returns: The labels that could not be added. PutSecretValue can still put them on a copy of the version.
+    private mutating func attach(_ labels: [String], to version: ImportedSecret.Version, _ name: String) async throws -> [String] {
+        guard let id = version.id else { return labels }
+        var unattached: [String] = []
+        for label in labels {
+            let isMoved = isDryRun ? try await canMove(label, name) : try await move(label, to: id, name).status == 200
+            if !isMoved { unattached.append(label) }
+        }
+        return unattached
+    }
+
+    mutating func move(_ label: String, to id: String, _ name: String) async throws -> SecretsAnswer {
+        try await cluster.call("UpdateSecretVersionStage") { json in
+            json.member("SecretId", name)
+            json.member("VersionStage", label)
+            json.member("MoveToVersionId", id)
+        }
+    }
+
+    private mutating func create(_ secret: ImportedSecret, with version: ImportedSecret.Version?, _ name: String) async throws {
+        let token = version?.id ?? Self.newID()
+        try await cluster.call("CreateSecret") { json in
+            Self.writeCreation(of: secret, name, to: &json)
+            json.member("ClientRequestToken", token)
+            if let version { Self.writeValue(version.value, to: &json) }
+        }.requireSuccess()
+    }
+
+    mutating func write(_ version: ImportedSecret.Version, _ labels: [String], _ name: String) async throws {
+        // Rewriting an existing version adds no labels, and its ID may belong to a different value. In either case,
+        // retry with a new ID.
+        for id in [version.id ?? Self.newID(), Self.newID()] {
+            let answer = try await cluster.call("PutSecretValue") { json in
+                json.member("SecretId", name)
+                json.member("ClientRequestToken", id)
+                Self.writeValue(version.value, to: &json)
+                Self.writeLabels(labels, to: &json)
+            }
+            if answer.code == "ResourceExistsException" { continue }
+            try answer.requireSuccess()
+            if case .array(let taken)? = answer.members?["VersionStages"], Set(taken.compactMap(\.text)).isSuperset(of: labels) { return }
+        }
+        throw InvalidValue("did not take the labels \(labels.joined(separator: ", ")); run the command again")
+    }
+
+    static func writeCreation(of secret: ImportedSecret, _ name: String, to json: inout JSONWriter) {
+        json.member("Name", name)
+        if let description = secret.description { json.member("Description", description) }
+        writeTags(secret.tags, to: &json)
+    }
+
+    static func writeTags(_ tags: [(key: String, value: String)], to json: inout JSONWriter) {
+        guard !tags.isEmpty else { return }
+        json.name("Tags")
+        json.beginArray()
+        for tag in tags {
+            json.beginObject()
+            json.member("Key", tag.key)
+            json.member("Value", tag.value)
+            json.endObject()
+        }
+        json.endArray()
+    }
+
+    private static func writeValue(_ value: FetchedSecretValue, to json: inout JSONWriter) {
+        if value.isText { json.member("SecretString", secretText: value.bytes) } else { json.member("SecretBinary", base64: value.bytes) }
+    }
+
+    static func writeLabels(_ labels: [String], to json: inout JSONWriter) {
+        json.name("VersionStages")
+        json.beginArray()
+        for label in labels { json.string(label) }
+        json.endArray()
+    }
+
+    static func newID() -> String { UUID().uuidString.lowercased() }
+}
+
+extension SecretsAnswer {
+    /// - Throws: ``InvalidValue`` with the cluster's error message, unless the request succeeded.
+    func requireSuccess() throws(InvalidValue) {
+        guard status == 200 else { throw InvalidValue("is refused by the cluster: \(refusal)") }
+    }
+
+    /// The labels of all versions in a DescribeSecret response.
+    fileprivate var labels: Set<String> {
+        guard case .object(let versions)? = members?["VersionIdsToStages"] else { return [] }
+        return Set(versions.flatMap { version in if case .array(let labels) = version.value { labels.compactMap(\.text) } else { [String]() } })
+    }
+}

@@ -1,0 +1,66 @@
+internal import AWSClient
+internal import CommandLine
+
+/// A `VAR=REFERENCE` assignment, from `--env` or from a line of `--env-file`.
+///
+/// Errors never quote the text, since the user may have put a secret value where the reference belongs.
+struct VariableAssignment: Equatable {
+    let variable: String
+    let reference: ValueReference
+    /// The assignment's location in a file, like "line 3 of 'app.env'".
+    var line: String?
+
+    /// - Parameter origin: Names the source of the text at the start of an error message.
+    static func read(_ text: String, origin: String) throws(CommandFailure) -> VariableAssignment {
+        let (variable, rest) = try split(text, origin: origin)
+        return try VariableAssignment(variable, rest, origin: origin)
+    }
+
+    /// Reads one assignment per line. As in other `.env` files, comments, empty lines, `export` and quotes are allowed.
+    static func read(file text: String, path: String) throws(CommandFailure) -> [VariableAssignment] {
+        var assignments: [VariableAssignment] = []
+        for (index, line) in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated() {
+            let (line, origin) = (line.trimmed, "line \(index + 1) of '\(path)'")
+            if line.isEmpty || line.hasPrefix("#") { continue }
+            let (variable, rest) = try split(line.hasPrefix("export ") ? String(line.dropFirst("export ".count)) : line, origin: origin)
+            guard let reference = unquoted(rest.trimmed) else {
+                throw CommandFailure(description: "\(origin) has an unclosed quote, or more than one word; put a reference with blanks into quotes")
+            }
+            var assignment = try VariableAssignment(variable, reference, origin: origin)
+            assignment.line = origin
+            assignments.append(assignment)
+        }
+        return assignments
+    }
+
+    private static func split(_ text: String, origin: String) throws(CommandFailure) -> (variable: String, rest: String) {
+        guard let sign = text.firstIndex(of: "=") else {
+            throw CommandFailure(description: "\(origin) has no '='; write it like DB_PASSWORD=prod/db#password")
+        }
+        let variable = text[..<sign].trimmed
+        guard VariableName.isValid(variable) else {
+            throw CommandFailure(description: "\(origin) does not begin with a variable's name; use letters, digits and '_', and no digit first")
+        }
+        return (variable, String(text[text.index(after: sign)...]))
+    }
+
+    /// Returns the single word or quoted text before any comment. A comment must follow a blank, since `#` also
+    /// introduces a member.
+    private static func unquoted(_ text: String) -> String? {
+        var word = text.prefix { !$0.isWhitespace }
+        var rest = text[word.endIndex...]
+        if let quote = text.first, quote == "\"" || quote == "'" {
+            guard let end = text.dropFirst().firstIndex(of: quote) else { return nil }
+            (word, rest) = (text[..<end].dropFirst(), text[end...].dropFirst())
+        }
+        return rest.isEmpty || rest.first?.isWhitespace == true && rest.trimmed.hasPrefix("#") ? String(word) : nil
+    }
+}
+
+extension VariableAssignment {
+    private init(_ variable: String, _ text: String, origin: String) throws(CommandFailure) {
+        do throws(InvalidValue) { self.init(variable: variable, reference: try ValueReference.parse(text)) } catch {
+            throw CommandFailure(description: "the reference for \(variable) in \(origin) \(error.reason)")
+        }
+    }
+}

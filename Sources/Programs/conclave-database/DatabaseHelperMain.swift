@@ -1,0 +1,47 @@
+internal import FoundationEssentials
+import Glibc
+
+/// The part of a built-in rotation function that talks to the database. The runner starts it once per step. It reads a
+/// `Request` from standard input, writes `{"message": ...}` to standard output, and exits with 0 or 1.
+@main
+enum DatabaseHelperMain {
+    /// Allows for four secret values of 64 KiB each, plus JSON escaping.
+    private static let inputLimit = 2 << 20
+
+    static func main() {
+        var noCoreDump = rlimit(rlim_cur: 0, rlim_max: 0)
+        setrlimit(__rlimit_resource_t(RLIMIT_CORE.rawValue), &noCoreDump)
+        signal(SIGPIPE, SIG_IGN)
+        do {
+            let request = try Request(json: readInput())
+            switch request.engine {
+            case .postgresql where request.current.isRedshift: printResult(try RotationSteps<RedshiftSession>(request: request).perform())
+            case .postgresql: printResult(try RotationSteps<PostgreSQLSession>(request: request).perform())
+            case .mysql: printResult(try RotationSteps<MySQLSession>(request: request).perform())
+            case .valkey: printResult(try ValkeySteps(request: request).perform())
+            }
+        } catch {
+            printResult(error.description)
+            exit(1)
+        }
+    }
+
+    private static func readInput() throws(Failure) -> Data {
+        guard CommandLine.arguments.count == 1, isatty(STDIN_FILENO) == 0 else {
+            throw Failure(.request, "this program is started by `conclave function runner`; try `conclave rotation check`")
+        }
+        var data = Data()
+        var buffer = [UInt8](repeating: 0, count: 16_384)
+        while data.count <= inputLimit {
+            let count = read(STDIN_FILENO, &buffer, buffer.count)
+            guard count > 0 else { return data }
+            data.append(contentsOf: buffer[..<count])
+        }
+        throw Failure(.request, "it is longer than \(inputLimit) bytes")
+    }
+
+    private static func printResult(_ message: String) {
+        // Strings can always be encoded.
+        print(String(decoding: try! JSONEncoder().encode(["message": message]), as: UTF8.self))
+    }
+}

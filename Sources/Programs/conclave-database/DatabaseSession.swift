@@ -1,0 +1,69 @@
+import Glibc
+
+/// The timeout for a login and for each statement.
+let serverTimeoutSeconds = 10
+
+/// Warnings for the operator from a step that succeeded, one sentence each.
+typealias Notes = [String]
+
+/// A logged-in database session. Conforming types hold the engine-specific logic.
+protocol DatabaseSession {
+    /// Logs in. If `authorities` names a CA bundle, uses TLS and verifies the server's certificate and host name;
+    /// otherwise uses plaintext.
+    init(_ login: Login, authorities: String?) throws(Failure)
+
+    var isEncrypted: Bool { get }
+
+    /// Whether the password has expired, so that the session can only replace it.
+    var isPasswordExpired: Bool { get }
+
+    /// Fails unless the session was authenticated with this user's password.
+    func confirmLogin() throws(Failure)
+
+    /// Fails if another account with this user name has the password that the rotation is meant to invalidate.
+    func checkNoSameNameAccount(has oldPassword: String) throws(Failure)
+
+    /// Changes the user's own password. Fails without changing anything if the account's definition shows that the old
+    /// password would keep working.
+    func setOwnPassword(_ password: String) throws(Failure)
+
+    /// Removes anything else that could accept the old password. Called after `setOwnPassword`, possibly in a later
+    /// session.
+    func retireOldPassword() throws(Failure) -> Notes
+
+    /// Fails if `setOwnPassword` or `retireOldPassword` would fail. Changes nothing.
+    func dryRunSetOwnPassword() throws(Failure) -> Notes
+
+    /// In an administrator's session, ensures that `other` exists, has its new password, and matches `model`'s user.
+    /// Completes any work that an earlier call left unfinished.
+    func prepare(_ other: Login, like model: Self) throws(Failure) -> Notes
+
+    /// Fails if `prepare` would fail. Changes nothing.
+    func dryRunPrepare(_ other: String, like model: Self) throws(Failure) -> Notes
+}
+
+extension DatabaseSession {
+    /// PostgreSQL and Redshift refuse an expired password.
+    var isPasswordExpired: Bool { false }
+
+    /// PostgreSQL and Redshift have only one account per user name.
+    func checkNoSameNameAccount(has oldPassword: String) throws(Failure) {}
+
+    /// Logs in with the encryption that the secret specifies. `label` identifies the login in error messages.
+    static func open(_ login: Login, as label: String) throws(Failure) -> Self {
+        let authorities = getenv("SSL_CERT_FILE").map { String(cString: $0) } ?? "/etc/ssl/certs/ca-certificates.crt"
+        do throws(Failure) {
+            do throws(Failure) {
+                return try Self(login, authorities: login.encryption == .plain ? nil : authorities)
+            } catch  where error.stage == .connection && login.encryption == .verifiedOrPlain {
+                return try Self(login, authorities: nil)
+            }
+        } catch {
+            let isTLSError = error.stage == .connection && (error.reason.contains("SSL") || error.reason.contains("certificate"))
+            let advice = ". The certificate must name the host, and its authority be in the runner's --trust-file; \"ssl\": false does without TLS"
+            var failure = Failure(error.stage, "\(label) at \(login.server): \(error.reason)\(isTLSError ? advice : "")")
+            failure.isWrongPassword = error.isWrongPassword
+            throw failure
+        }
+    }
+}

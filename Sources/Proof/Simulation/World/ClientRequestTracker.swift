@@ -1,0 +1,30 @@
+import Raft
+import Requests
+
+/// The client request state of one simulated process. All decisions are made by the same components that a real node
+/// uses; ``World`` plays the node's threads.
+final class ClientRequestTracker {
+    var new: NewRequests<Attempt>
+    var proposals: OpenProposals<Attempt>
+    var attempts: OpenAttempts
+    var reads: PendingReads<Attempt>
+    /// The applied index known to the driver. The state machine may be further ahead.
+    var applied: LogIndex
+    /// The number of unanswered requests, counted independently by ``World`` so that none can be forgotten.
+    var unanswered = 0
+    var isSweepScheduled = false
+    private var lastTicket: UInt64 = 0
+
+    init(_ mix: FaultMix, applied: LogIndex) {
+        new = NewRequests(readCountMax: mix.newReadsMax, flaw: mix.flaw)
+        proposals = OpenProposals(countMax: mix.openProposalsMax, byteCountMax: .max, flaw: mix.flaw)
+        attempts = OpenAttempts(batchByteCountMax: mix.batchByteCountMax, flaw: mix.flaw)
+        reads = PendingReads(flaw: mix.flaw)
+        self.applied = applied
+    }
+
+    func nextTicket() -> Ticket {
+        lastTicket += 1
+        return Ticket(lastTicket)
+    }
+}

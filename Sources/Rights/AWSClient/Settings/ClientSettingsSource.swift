@@ -1,0 +1,103 @@
+package import CommandLine
+
+/// The sources of a client's settings, in order of precedence: flags, environment variables, the configuration file,
+/// and the login profile.
+///
+/// Settings that AWS's tools also have use AWS's variable names: `--role-arn` is `AWS_ROLE_ARN`. All other variables
+/// start with `CONCLAVE_AGENT_`.
+package struct ClientSettingsSource {
+    enum Layer: CaseIterable { case flag, variable, file }
+
+    static let awsSettingNames = [
+        "endpoint-url", "ca-bundle", "region", "role-arn", "role-session-name", "web-identity-token-file", "shared-credentials-file", "profile",
+    ]
+    static let agentSettingNames = [
+        "listen", "token-file", "token-owner", "refresh-seconds", "reload-pid-file", "reload-signal", "reload-command", "log-level",
+    ]
+
+    /// Command-line values, by setting name.
+    package var flags: [String: String]
+    /// Looks up an environment variable; returns nil if it is unset or empty.
+    package var variable: (String) -> String?
+    package var file: AgentConfigFile?
+    /// The login profile. Set only if the client has no other credentials, since a profile with an access key says
+    /// nothing about the cluster.
+    package var login: LoginProfile?
+    /// Set by ``withExternalCredentials()``. If set, `login` supplies only settings, not credentials.
+    var external: ExternalCredentials?
+
+    package init(flags: [String: String] = [:], variable: @escaping (String) -> String? = { _ in nil }, file: AgentConfigFile? = nil) {
+        self.flags = flags
+        self.variable = variable
+        self.file = file
+        guard case .profile? = try? ClientIdentity(self), let profile = try? LoginProfile(self) else { return }
+        // Before the first sign-in, use the profile only if it is the sole source of an endpoint.
+        let isForSignIn = profile.cache != nil || (profile["endpoint_url"] != nil && given("endpoint-url") == nil)
+        if isForSignIn, profile.conflict == nil { login = profile }
+    }
+
+    func given(_ name: String, in layer: Layer) -> RawSetting? {
+        switch layer {
+        case .flag: flags[name].map { RawSetting(text: $0, origin: "--\(name)") }
+        case .variable:
+            Self.variables(of: name).lazy.compactMap { variable in self.variable(variable).map { RawSetting(text: $0, origin: variable) } }.first
+        case .file: file?.given(name)
+        }
+    }
+
+    package func given(_ name: String) -> RawSetting? { Layer.allCases.lazy.compactMap { given(name, in: $0) }.first ?? login?.rawSetting(name) }
+
+    func credentialsFile() throws(CommandFailure) -> String { try expandingHome(given("shared-credentials-file")?.text ?? "~/.aws/credentials") }
+
+    func expandingHome(_ path: String) throws(CommandFailure) -> String {
+        guard path.hasPrefix("~/") else { return path }
+        guard let home = variable("HOME") else { throw CommandFailure(description: "'\(path)' is in no directory: HOME is not set") }
+        return home + path.dropFirst()
+    }
+
+    /// Parses a setting with `reader`. Returns nil if the setting is unset.
+    package func read<Value>(_ name: String, _ reader: (String) throws(InvalidValue) -> Value) throws(CommandFailure) -> Value? {
+        guard let given = given(name) else { return nil }
+        return try given.parse(reader)
+    }
+
+    /// Parses a required setting.
+    ///
+    /// - Parameter what: Completes the error message "no ...".
+    func require<Value>(_ name: String, _ what: String, _ reader: (String) throws(InvalidValue) -> Value) throws(CommandFailure) -> Value {
+        if let value = try read(name, reader) { return value }
+        throw missing(what, advice: "give --\(name), or \(Self.variables(of: name)[0]), or \(name) in the configuration file")
+    }
+
+    /// Parses `endpoint-url` as a comma-separated list, for clients that accept several nodes.
+    package func endpoints() throws(CommandFailure) -> [APIEndpoint] {
+        var endpoints: [APIEndpoint] = []
+        for item in given("endpoint-url")?.items ?? [] { endpoints.append(try item.parse(APIEndpoint.parse)) }
+        return endpoints
+    }
+
+    /// Returns a copy whose `endpoint-url` is just one of ``endpoints()``.
+    package func withEndpoint(_ endpoint: APIEndpoint?) -> ClientSettingsSource {
+        var source = self
+        source.flags["endpoint-url"] = endpoint?.url
+        return source
+    }
+
+    /// Builds the error for a missing setting. If the configuration file is empty, reports that as the likelier cause.
+    package func missing(_ what: String, advice: String) -> CommandFailure {
+        guard let file, file.isEmpty else { return CommandFailure(description: "no \(what): \(advice)") }
+        return CommandFailure(description: "the configuration file '\(file.path)' is empty, so there is no \(what); write the settings into it")
+    }
+
+    static func variables(of name: String) -> [String] {
+        guard awsSettingNames.contains(name) else { return [EnvironmentVariables.name(of: "agent-\(name)")] }
+        let variable = "AWS_" + name.uppercased().map { $0 == "-" ? "_" : String($0) }.joined()
+        return name == "region" ? [variable, "AWS_DEFAULT_REGION"] : [variable]
+    }
+
+    /// Returns the names that start with `CONCLAVE_AGENT_` but match no setting; they are probably typos.
+    package static func unknownVariables(among names: [String]) -> [String] {
+        let known = (agentSettingNames + ["config"]).flatMap(variables)
+        return names.filter { $0.hasPrefix(EnvironmentVariables.name(of: "agent-")) && !known.contains($0) }.sorted()
+    }
+}

@@ -1,0 +1,195 @@
+internal import Policies
+
+/// The policies, resources and context that a simulation evaluates.
+struct SimulationEvaluator: Sendable {
+    /// A policy and its name in the simulator's output.
+    struct Source: Sendable {
+        let name: String
+        let policy: Policy
+        private let ranges: [StatementRange]
+
+        init(_ name: String, _ policy: Policy, text: String) { (self.name, self.policy, ranges) = (name, policy, StatementRange.all(in: text)) }
+
+        func statement(_ number: Int) -> SimulationResult.Statement {
+            SimulationResult.Statement(policy: name, range: ranges.indices.contains(number) ? ranges[number] : nil)
+        }
+    }
+
+    private let caller: Caller
+    private let sources: [Source]
+    private let policies: CallerPolicies
+    /// The permissions boundary as a standalone policy set; nil if there is no boundary.
+    private let boundaryPolicies: CallerPolicies?
+    private let resources: [(text: String, name: ResourceName)]
+    private let resourcePolicy: Source?
+    private let accountID: String
+    private let context: [String: ContextValue]
+
+    init(_ simulation: Simulation, in account: AccountIdentities) throws(IdentityFailure) {
+        var principal = try simulation.principal.map { arn throws(IdentityFailure) in try SimulatedPrincipal(arn, in: account) } ?? SimulatedPrincipal()
+        for (position, document) in simulation.documents.enumerated() {
+            let policy = try Self.policy(document, "Policy input list item \(position + 1)")
+            principal.sources.append(Source("PolicyInputList.\(position + 1)", policy, text: document))
+        }
+        var boundaries = principal.boundary.map { [$0] }
+        if !simulation.boundaries.isEmpty {
+            boundaries = []
+            for (position, document) in simulation.boundaries.enumerated() {
+                boundaries?.append(try Self.policy(document, "Permissions boundary policy input list item \(position + 1)"))
+            }
+        }
+        sources = principal.sources
+        accountID = account.account
+        let boundarySet = boundaries.map { PolicySet($0) }
+        policies = CallerPolicies(identity: PolicySet(sources.map(\.policy)), permissionsBoundary: boundarySet)
+        self.boundaryPolicies = boundarySet.map { CallerPolicies(identity: $0) }
+        caller = .identity(arn: simulation.caller ?? principal.arn ?? "arn:\(account.partition):iam::\(account.account):user/", id: principal.id)
+        context = simulation.context.merging(principal.contextValues) { given, _ in given }
+
+        let owner = simulation.resourceOwner.map { String($0.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first ?? "") }
+        resources = try (simulation.resources.isEmpty ? ["*"] : simulation.resources).map { text throws(IdentityFailure) in
+            let name = text == "*" ? ResourceName.any(in: account.account) : ResourceName(arn: text, owner: owner ?? account.account)
+            guard let name else { throw IdentityFailure(.invalidInput, "ResourceNames are not in a valid ARN format: \(text).") }
+            return (text, name)
+        }
+        do throws(PolicyError) {
+            resourcePolicy = try simulation.resourcePolicy.map { document throws(PolicyError) in
+                Source("ResourcePolicy", try Policy(document, for: .resource), text: document)
+            }
+        } catch {
+            throw IdentityFailure(.invalidInput, error.explaining("Invalid Resource Policy."))
+        }
+    }
+
+    private static func policy(_ document: String, _ name: String) throws(IdentityFailure) -> Policy {
+        do throws(PolicyError) { return try Policy(document, for: .identity) } catch {
+            throw IdentityFailure(.invalidInput, error.explaining("\(name) has invalid content"))
+        }
+    }
+
+    // MARK: Evaluation
+
+    /// - Returns: Nil if the budget runs out before all resources are evaluated.
+    func result(of action: String, _ budget: inout SimulationBudget) -> SimulationResult? {
+        var results: [SimulationResult.ResourceResult] = []
+        for resource in resources {
+            let result = result(of: action, on: resource.name, resource.text, &budget)
+            budget.count(result)
+            guard !budget.isExhausted else { return nil }
+            results.append(result)
+        }
+        return SimulationResult(action: action, resourceResults: results)
+    }
+
+    private func result(
+        of action: String, on resource: ResourceName, _ text: String, _ budget: inout SimulationBudget
+    ) -> SimulationResult.ResourceResult {
+        let request = AccessRequest(caller: caller, action: Action(action), resource: resource)
+        let explanation = policies.explain(request, resourcePolicy: resourcePolicy?.policy, steps: budget.steps, context: value)
+        if explanation.decision == .tooCostly { budget.isDecisionTooCostly = true }
+        let decision: SimulationResult.Decision =
+            switch explanation.decision {
+            case .allowed: .allowed
+            case .implicitlyDenied, .tooCostly: .implicitDeny
+            case .explicitlyDenied: .explicitDeny
+            }
+        let deciding = explanation.statements.filter { statement in
+            guard case .applies = statement.applicability, decision != .implicitDeny else { return false }
+            return statement.isAllow == (decision == .allowed) && statement.reference.kind != .permissionsBoundary
+        }
+        // `failedCondition` has the form "operator key"; keep only the key.
+        let unmet = explanation.statements.compactMap { $0.failedCondition?.split(separator: " ", maxSplits: 1).last.map { String($0) } }
+        budget.steps.take(unmet.reduce(0) { $0 + 16 * $1.utf8.count })
+        return SimulationResult.ResourceResult(
+            resource: text, decision: decision,
+            statements: deciding.map(\.reference).compactMap { reference in
+                (reference.kind == .resource ? resourcePolicy : sources[reference.position.policy])?.statement(reference.position.statement)
+            },
+            crossAccountDecisions: resource.account == accountID
+                ? nil : SimulationResult.CrossAccountDecisions(identity: explanation.decision(by: .identity), resource: explanation.decision(by: .resource)),
+            missingKeys: Set(unmet.filter { context[$0.lowercased()] == nil }).sorted(),
+            isWithinBoundary: boundaryPolicies?.decide(request, context: value).isAllowed)
+    }
+
+    private func value(of key: ConditionKey) -> ContextValue? {
+        switch key {
+        case .known(let key): context[key.rawValue]
+        case .principalTag(let name): context["aws:principaltag/\(name)"]
+        case .requestTag(let name): context["aws:requesttag/\(name)"]
+        case .resourceTag(let name): context["aws:resourcetag/\(name)"] ?? context["secretsmanager:resourcetag/\(name)"]
+        case .other(let name): context[name]
+        }
+    }
+}
+
+extension Explanation {
+    /// The decision that the policies of one kind yield on their own.
+    fileprivate func decision(by kind: PolicyKind) -> SimulationResult.Decision {
+        let applying = statements.filter { if case .applies = $0.applicability { $0.reference.kind == kind } else { false } }
+        return applying.isEmpty ? .implicitDeny : applying.allSatisfy(\.isAllow) ? .allowed : .explicitDeny
+    }
+}
+
+/// A user, group or role of the account, prepared for a simulation.
+struct SimulatedPrincipal {
+    var sources: [SimulationEvaluator.Source] = []
+    private(set) var arn: String?
+    private(set) var id: String?
+    private(set) var boundary: Policy?
+    /// Condition keys that are present in all of the principal's requests.
+    private(set) var contextValues: [String: ContextValue] = [:]
+
+    /// Creates an unspecified principal without policies.
+    init() {}
+
+    init(_ arn: String, in account: AccountIdentities) throws(IdentityFailure) {
+        let fields = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
+        guard arn == "*" || fields.count == 6 && fields[0] == "arn" else {
+            throw IdentityFailure(.invalidInput, "Invalid ARN provided in the request: \(arn)")
+        }
+        let parts = fields.last?.split(separator: "/") ?? []
+        guard let name = parts.last, parts.count > 1 else {
+            throw IdentityFailure(.invalidInput, "Invalid Entity Arn: \(arn) does not clearly define entity type and name.")
+        }
+        let sortKey = SortKey(ignoringCase: String(name))
+        var holders: [any PolicyHolding] = []
+        switch parts[0] {
+        case "user":
+            if let user = account.users[sortKey] {
+                holders = [user] + user.groups.compactMap { account.groups[id: $0] }
+                contextValues["aws:username"] = .text(user.name)
+            }
+        case "group": holders = account.groups[sortKey].map { [$0] } ?? []
+        case "role": holders = account.roles[sortKey].map { [$0] } ?? []
+        default: break
+        }
+        guard let holder = holders.first, account.arn(of: holder) == arn else {
+            throw IdentityFailure(.noSuchEntity, "Unable to retrieve specified IAM entity.")
+        }
+        (self.arn, id) = (arn, holder.id)
+        contextValues["aws:principalarn"] = .text(arn)
+        contextValues["aws:principalaccount"] = .text(account.account)
+        for tag in account.tags(ofPrincipal: holder.id) { contextValues["aws:principaltag/\(tag.key.lowercased())"] = .text(tag.value) }
+        do throws(PolicyError) {
+            for holder in holders { sources += try Self.sources(of: holder, in: account) }
+            boundary = try (holder as? any BoundaryHolding)?.boundary.map { id throws(PolicyError) in try account.parsedPolicy(withID: id) }
+        } catch {
+            throw IdentityFailure(.serviceFailure, nil)
+        }
+    }
+
+    /// Inline policies are named after their holder's kind and name.
+    private static func sources(of holder: any PolicyHolding, in account: AccountIdentities) throws(PolicyError) -> [SimulationEvaluator.Source] {
+        var sources: [SimulationEvaluator.Source] = []
+        for policy in holder.inlinePolicies {
+            let name = "\(type(of: holder).kindName)_\(holder.name)_\(policy.name)"
+            sources.append(SimulationEvaluator.Source(name, try policy.document.policy(for: .identity), text: policy.document.text))
+        }
+        for id in holder.attachedPolicies {
+            let record = account.record(policyID: id)
+            let text = record?.versions.first { $0.number == record?.defaultVersion }?.document.text
+            sources.append(SimulationEvaluator.Source(record?.name ?? id, try account.parsedPolicy(withID: id), text: text ?? ""))
+        }
+        return sources
+    }
+}

@@ -1,0 +1,99 @@
+import Foundation
+import Keyring
+import LMDB
+import Logging
+import MemoryLog
+import Testing
+
+@testable import API
+@testable import APISupport
+@testable import Crypto
+
+@testable import KMS
+
+@testable import Secrets
+
+@testable import State
+
+@Suite("The lifecycle of a KMS key", .timeLimit(.minutes(5)))
+struct KeyLifecycleTests {
+    private let service: TestService
+    private let arn: String
+    private let key: KeyRecord
+
+    init() async throws {
+        service = try TestService()
+        arn = try await service.makeKey("alias/k")
+        let found = try service.store.key(KeyName(arn, for: .nobody, in: service.store.scope))
+        key = try #require(found).record
+        try await service.create("s", "value", ["KmsKeyId": "alias/k"])
+    }
+
+    private func callKMS(_ operation: String, _ more: [String: any Sendable] = [:]) async throws {
+        let answer = try await service.kms(operation, more.merging(["KeyId": arn]) { $1 })
+        #expect(answer.status == 200, "\(answer.body)")
+    }
+
+    /// Advances the clock and runs the sweeper.
+    ///
+    /// - Returns: The key's number of generations, or nil if the key was deleted.
+    private func sweep(afterDays days: Int) async throws -> Int? {
+        service.advance(days: days)
+        try await KeySweeper(logger: Logger(label: "test")).sweep(with: service.services.handle)
+        return try service.store.key(.key(key.id))?.record.generations.count
+    }
+
+    @Test func `an enabled key is rotated once a year`() async throws {
+        #expect(try await sweep(afterDays: 400) == 1)
+        try await callKMS("EnableKeyRotation")
+        #expect(try await sweep(afterDays: 364) == 1)
+        try await callKMS("EnableKeyRotation")
+        #expect(try await sweep(afterDays: 1) == 2)
+        try await callKMS("DisableKey")
+        #expect(try await sweep(afterDays: 1_000) == 2)
+        try await callKMS("EnableKey")
+        #expect(try await sweep(afterDays: 0) == 3)
+        #expect(try await sweep(afterDays: 364) == 3)
+        #expect(try await service.ok("GetSecretValue", ["SecretId": "s"]).string("SecretString") == "value")
+    }
+
+    @Test func `a deleted key leaves no rows, and no other key decrypts its secret`() async throws {
+        try await callKMS("RotateKeyOnDemand")
+        try await callKMS("CreateGrant", ["GranteePrincipal": TestService.account, "Operations": ["Decrypt"]])
+        try await callKMS("ScheduleKeyDeletion")
+        try await callKMS("CancelKeyDeletion")
+        #expect(try await sweep(afterDays: 31) == 2)
+        try await callKMS("ScheduleKeyDeletion", ["PendingWindowInDays": 7])
+        #expect(try await sweep(afterDays: 6) == 2)
+        #expect(try await sweep(afterDays: 1) == nil)
+        let store = service.store
+        for table in [store.tables.keys, store.tables.keyMaterial] {
+            let isEmpty = try store.environment.read { txn in try table.raw.isEmpty(in: txn) }
+            #expect(isEmpty)
+        }
+        try await service.makeKey("alias/k")
+        #expect(try await service.call("GetSecretValue", ["SecretId": "s"]).refusal.type == "DecryptionFailure")
+        let address = SecretAddress(key: SecretKey(account: key.id.account, name: try #require(SecretName("s"))))
+        let stored = try store.value(at: address, VersionSelector()).get()
+        for material in [nil, try store.material(ofKeyNamed: "alias/k", for: key.id.account)] {
+            #expect(throws: KeyringError.self) { try store.keyring.decrypt(stored.value, for: stored.version.context, under: material) }
+        }
+    }
+
+    @Test func `a disabled key stops decrypting, even a value that was just read`() async throws {
+        let body = #"{"SecretId":"s"}"#
+        #expect(try await service.call("GetSecretValue", json: body).status == 200)
+        try await callKMS("DisableKey")
+        #expect(try await service.call("GetSecretValue", json: body).refusal.type == "DecryptionFailure")
+    }
+
+    @Test func `key material is not stored in plaintext`() throws {
+        let (store, reference) = (service.store, key.newest.reference)
+        let row = try store.environment.read { txn in try store.open(store.tables.keyMaterial, key: reference.utf8.span.bytes, in: txn) }
+        let wrapped = try #require(row)
+        let material = try store.keyring.unwrapKeyMaterial(wrapped.span.bytes, reference: reference).withUnsafeBytes { Data($0) }
+        let file = try Data(contentsOf: URL(fileURLWithPath: store.environment.path + "/data.mdb"))
+        let found = [Data(reference.utf8), material].map { file.range(of: $0) != nil }
+        #expect(found == [true, false])
+    }
+}

@@ -1,0 +1,42 @@
+import Testing
+
+@testable import AWSClient
+@testable import Agent
+
+@Suite("The agent's schedule")
+struct RetryScheduleTests {
+    private let start = ContinuousClock.now
+
+    @Test("credentials are renewed at half their lifetime, and a key without expiry is reread")
+    func renewal() {
+        #expect(RetrySchedule.renewalPause(lifetime: 3_600) == .seconds(1_800))
+        #expect(RetrySchedule.renewalPause(lifetime: 900) == .seconds(450))
+        #expect(RetrySchedule.renewalPause(lifetime: nil) == .seconds(60))
+    }
+
+    @Test("the agent still pauses if clock skew makes credentials look expired", arguments: [0, 1, -90_000])
+    func wrongClock(lifetime: Int64) { #expect(RetrySchedule.renewalPause(lifetime: lifetime) == .seconds(10)) }
+
+    @Test("backoff doubles up to a minute and resets after a success")
+    func backOff() {
+        var schedule = RetrySchedule(due: start)
+        let pauses = (0..<8).map { _ in
+            schedule.recordFailure(at: start, jitter: 0)
+            return start.duration(to: schedule.due)
+        }
+        #expect(pauses == [1, 2, 4, 8, 16, 32, 60, 60].map { .seconds($0) })
+        schedule.recordSuccess(at: start, pause: .seconds(100), jitter: 0)
+        #expect(start.duration(to: schedule.due) == .seconds(100))
+        schedule.recordFailure(at: start, jitter: 0)
+        #expect(start.duration(to: schedule.due) == .seconds(1))
+    }
+
+    @Test("jitter keeps agents from polling in lockstep")
+    func jitter() {
+        var schedule = RetrySchedule(due: start)
+        schedule.recordSuccess(at: start, pause: .seconds(100), jitter: 1)
+        #expect(start.duration(to: schedule.due) == .seconds(90))
+        schedule.recordFailure(at: start, jitter: 1)
+        #expect(start.duration(to: schedule.due) == .milliseconds(500))
+    }
+}
