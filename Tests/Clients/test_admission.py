@@ -48,7 +48,8 @@ def watch_request(node: Node, caller: Identity, seconds: int = 300, **members: o
 def upload_request(node: Node, caller: Identity, byte_count: int) -> bytes:
     """Creates a function, and returns a request that replaces its code."""
     name = new_name("function")
-    node.client(service="lambda").create_function(FunctionName=name, Role=make_role(node), Runtime="provided.al2023", Handler="run", Code={})
+    node.client(service="lambda").create_function(
+        FunctionName=name, Role=make_role(node), Runtime="provided.al2023", Handler="run", Code={"ZipFile": zipped({"bootstrap": b""})})
     body = json.dumps({"ZipFile": base64.b64encode(zipped({"bootstrap": random.randbytes(byte_count)})).decode()}).encode()
     path = f"/2015-03-31/functions/{name}/code"
     return signer(node, caller.credentials, "lambda").sign(None, body, host=node.host, method="PUT", path=path, content_type=None).render()
@@ -179,7 +180,7 @@ def audit_search(node: Node, caller: Identity, _: str) -> bytes:
 LOADS = {
     "query": Load(missing_rights, 90),
     "query-many-connections": Load(missing_rights, 1_000),
-    "query-pattern": Load(backtracking_pattern, 300, ("ssm:PutParameter",), "ParameterPatternMismatchException"),
+    "query-pattern": Load(backtracking_pattern, 300, ("ssm:PutParameter",), "InvalidAllowedPatternException"),
     "revocation": Load(lambda node, caller, _: request(node, caller, "EndSignInSessions", Person="a" * 255), 1_200, ("conclave:EndSignInSessions",)),
     "watch-repeated-names": Load(watch_repeated_names, 7_000, outcome=None),
     "watch-longest-names": Load(watch_longest_names, 400, outcome=THROTTLED),

@@ -1,6 +1,17 @@
-internal import Dispatch
 internal import NIOCore
+internal import NIOPosix
 package import State
+
+// Each pool has one thread for each turn, so an admitted job starts at once. Dispatch queues would not do: under load
+// they start threads faster than idle ones exit, until the stacks exhaust a memory limit.
+private let queryThreads = startThreadPool(for: .query)
+private let revocationThreads = startThreadPool(for: .revocation)
+
+private func startThreadPool(for cost: CostClass) -> NIOThreadPool {
+    let pool = NIOThreadPool(numberOfThreads: cost.limits.running.node)
+    pool.start()
+    return pool
+}
 
 extension Call {
     /// Runs `job` on another thread once the caller gets a turn, then continues on the call's event loop.
@@ -17,10 +28,9 @@ extension Call {
         // An operation that offloads work must declare a cost class other than `light`.
         guard endpoint.cost != .light else { throw .internalFailure }
         let promise = eventLoop.makePromise(of: Value.self)
-        enqueue(endpoint.cost == .revocation ? .revocation : .query, byteCount: heldByteCount + byteCount, promise) { turn in
-            // A dedicated dispatch queue gets a thread immediately. Admission control bounds the number of these
-            // threads.
-            DispatchQueue(label: "conclave.query").async {
+        let cost: CostClass = endpoint.cost == .revocation ? .revocation : .query
+        enqueue(cost, byteCount: heldByteCount + byteCount, promise) { turn in
+            (cost == .revocation ? revocationThreads : queryThreads).submit { _ in
                 let result = Result(catching: job)
                 turn.finish()
                 promise.completeWith(result)
