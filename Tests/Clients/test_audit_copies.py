@@ -131,7 +131,7 @@ def test_repair_restores_a_damaged_original_and_a_damaged_copy(cluster):
 @LONG
 def test_damage_without_an_intact_copy_remains_until_accepted(cluster):
     source = cluster.nodes[1]
-    name, _ = create_and_read_secret(source)
+    name, request = create_and_read_secret(source)
     wait_until_copied(cluster, source, name)
     for folder in (source.data / "audit", *copy_folders(cluster, source)):
         corrupt_record(file_containing(folder, name), name)
@@ -142,7 +142,7 @@ def test_damage_without_an_intact_copy_remains_until_accepted(cluster):
     assert verdicts(source)[1]["accepted"] == [outcome["first_record"]] and records(source, "--action", "AuditLossAccepted")
     for command in ("search", "export"):
         done = search(source, name, command)
-        assert (done.returncode, request_ids(done)) == (0, []) and "an operator has accepted" in done.stderr
+        assert (done.returncode, request_ids(done)) == (0, [request]) and "an operator has accepted" in done.stderr
     wait_for(lambda: is_intact(source), 30, "the copies to get that record", every=0.5)
 
 

@@ -69,7 +69,8 @@ def test_verify_reports_the_first_modified_record(audited):
     assert finding["file"] == file.name and finding["unchecked_through"] >= len(good)
     assert f"audit/{file.name}" in conclave("audit", "verify", "--data-dir", audited.data).stdout
     overwrite(file, b"".join(changes[15]))
-    assert len(records(audited, "--action", "ListSecrets")) == 19
+    done = run(audited, "audit", "export", "--action", "ListSecrets")
+    assert (done.returncode, len(done.stdout.splitlines())) == (2, 19)
     overwrite(file, b"".join(good))
     assert first_bad_record(audited) == []
 

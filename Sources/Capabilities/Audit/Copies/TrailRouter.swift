@@ -21,6 +21,11 @@ struct TrailRouter<Step: ReadingStep> {
     /// - Parameter original: Runs the step on the node that wrote the chain.
     func step(in key: UInt64, original: () async throws -> Step) async throws -> Step {
         var step = try await bestStep(in: key, original: original)
+        if step.hasDamage == true {
+            // Copies change hands after a removal, so the cached list of holders may lack an intact one.
+            await copier.refreshHoldings()
+            step = try await bestStep(in: key, original: original)
+        }
         if step.hasAcceptedLoss == true, step.gap == nil {
             let node = step.origin ?? key
             let text = "Records of node \(node) are left out because an operator has accepted their loss; 'conclave audit verify' lists them."
