@@ -79,7 +79,8 @@ def upward_imports(modules: dict[str, Module], places: dict[str, Position]) -> I
 
 def import_chain_to_nio(modules: dict[str, Module], start: str) -> list[str]:
     """Returns the shortest chain of imports from a module to a NIO module, or an empty list if there is none."""
-    chains, seen = [[start]], {start}
+    chains = [[start]]
+    seen = {start}
     while chains:
         chain = chains.pop(0)
         if chain[-1].lstrip("_C").startswith("NIO"):
@@ -107,7 +108,8 @@ def impurities(root: Path) -> Iterator[str]:
 
 
 def problems(root: Path) -> Iterator[str]:
-    modules, picture = read_modules(root), list(read_picture((root / PAGE).read_text()))
+    modules = read_modules(root)
+    picture = list(read_picture((root / PAGE).read_text()))
     if picture:
         yield from picture_mismatches(modules, picture)
     else:

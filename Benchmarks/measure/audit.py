@@ -56,7 +56,8 @@ def measure_costs(table: Table, place: Path, nodes: int, loops: int, rounds: int
             order = -1 if len(rates) % 2 else 1
             clusters = [start_cluster(place / "audit" / str(is_on), stack, nodes, loops, is_on) for is_on in (True, False)[::order]]
             leaders = [cluster.leader() for cluster in clusters]
-            read, written = turns(clusters, read_requests), turns(clusters, put_requests)
+            read = turns(clusters, read_requests)
+            written = turns(clusters, put_requests)
             # Discard the round if a leader changed: after a machine stall, the load may have gone to a follower.
             if leaders == [cluster.leader() for cluster in clusters]:
                 rates.append([work.rate for work in read[::order]])

@@ -23,7 +23,8 @@ FIRST_PAGE_KILOBYTES = 200
 SEARCH_SHARE_OF_SCAN = 0.2
 READ_SLOWDOWN = 1.25
 # Twenty names contain PART, in a different letter case, spread across the whole index.
-PART, MATCHES = "stripe", 20
+PART = "stripe"
+MATCHES = 20
 
 TRANSFERRED_BYTES_SCRIPT = "() => performance.getEntries().reduce((sum, entry) => sum + (entry.transferSize ?? 0), 0)"
 # Measures the time from the last keystroke or click to the frame that shows the new list.
@@ -116,7 +117,8 @@ def continuous_searches(node: Node) -> Iterator[None]:
                 begun.set()
 
     context = multiprocessing.get_context("fork")
-    begun, searcher = context.Event(), context.Process(target=search)
+    begun = context.Event()
+    searcher = context.Process(target=search)
     searcher.start()
     try:
         assert begun.wait(30), "the first search has failed"
@@ -131,7 +133,8 @@ def read_milliseconds(node: Node, name: str) -> list[float]:
     def read() -> None:
         assert connection.exchange(request).status == 200
 
-    request, taken = node.sign("GetSecretValue", {"SecretId": name}).render(), []
+    request = node.sign("GetSecretValue", {"SecretId": name}).render()
+    taken = []
     with node.connect() as connection:
         for _ in range(READS):
             # Without a pause most reads would fall between two searches.

@@ -16,10 +16,12 @@ from .instructions import Valgrind
 from .load import cpu_seconds, value, wrk
 from .table import Table, say
 
-NODES, CONNECTIONS = 3, 64
+NODES = 3
+CONNECTIONS = 64
 # The number of connections under valgrind.
 SLOW_CONNECTIONS = 16
-FLOOR, GOAL = 1.15, 1.05
+FLOOR = 1.15
+GOAL = 1.05
 TIMEOUT_SECONDS = 600
 
 
@@ -41,7 +43,8 @@ def measure_copy_time(table: Table, place: Path, rounds: int, seconds: int) -> N
 
 def read_time(cluster: Cluster, place: Path, seconds: int, *, is_copying: bool) -> float:
     """Returns the CPU microseconds per read, summed over all nodes."""
-    leader, pids = cluster.leader(), [node.pid for node in cluster.nodes]
+    leader = cluster.leader()
+    pids = [node.pid for node in cluster.nodes]
     before = cpu_seconds(pids)
     request = leader.sign("GetSecretValue", {"SecretId": "read"}).render()
     load = wrk(leader.endpoint, [request], place, again=True, seconds=seconds, threads=1, pids=pids, connections=CONNECTIONS)
@@ -89,7 +92,8 @@ def count_instructions(tool: Valgrind, folder: Path, program: str, is_copying: b
         for node in cluster.nodes:
             node.wait_until_serving()
         cluster.wait_until_healthy()
-        leader, began = cluster.leader(), time.monotonic()
+        leader = cluster.leader()
+        began = time.monotonic()
         # One extra read per connection, so that both clusters incur the cost of connecting and of a first read.
         read_with_retries(leader, reads // SLOW_CONNECTIONS + 1)
         if is_copying:

@@ -20,7 +20,8 @@ from support.signing import Signer
 from .clusters import LEADER, Conclave
 from .load import load_all, token, value, wait_until_quiet
 
-SECRETS, TEAMS = 20_000, 200
+SECRETS = 20_000
+TEAMS = 200
 # A node tracks the day's first read for at most this many secrets at a time.
 FIRST_READS_MAX = 10_000
 # The number of requests prepared at a time while filling a cluster.
@@ -101,7 +102,8 @@ class Fleet:
         self._iam.put_role_policy(RoleName=folder(team), PolicyName="own-folder", PolicyDocument=document)
 
     def request(self, kind: str, secret: int) -> bytes:
-        operation, members = "GetSecretValue", {"SecretId": path(secret)}
+        operation = "GetSecretValue"
+        members = {"SecretId": path(secret)}
         if kind == "root read":
             return bytes(self._root.sign(operation, members).render())
         signer, session_token = self._sessions[secret % TEAMS]
@@ -109,7 +111,8 @@ class Fleet:
         if kind == "stale read":
             headers.append(("X-Conclave-Consistency", "stale"))
         if kind == "write":
-            operation, members = "PutSecretValue", {**members, "ClientRequestToken": str(uuid.uuid4()), "SecretString": self._value}
+            operation = "PutSecretValue"
+            members = {**members, "ClientRequestToken": str(uuid.uuid4()), "SecretString": self._value}
         return bytes(replace(self._root, signer=signer).sign(operation, members, signed=headers).render())
 
     def change(self, secret: int) -> None:

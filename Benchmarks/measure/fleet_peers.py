@@ -38,14 +38,16 @@ class Peer:
 
     def __init__(self, place: Path, stack: ExitStack) -> None:
         place.mkdir()
-        self._place, self._stack = place, stack
+        self._place = place
+        self._stack = stack
         authority = Authority(place)
         self._certificate, self._key = map(str, authority.issue())
         self._ca_file = str(authority.file)
         self._context = tls_context(self._ca_file)
         self._value = value()
         addresses = [f"127.0.0.1:{port}" for port in free_ports(2 * NODES)]
-        self.hosts, self._peer_hosts = addresses[:NODES], addresses[NODES:]
+        self.hosts = addresses[:NODES]
+        self._peer_hosts = addresses[NODES:]
         self.pids: list[int] = []
 
     def _start(self, command: list[str], **environment: str) -> None:
@@ -101,9 +103,11 @@ class Vault(Peer):
         wait_for(self._all_nodes_are_voters, START_SECONDS, "every node of Vault to vote", every=0.5)
 
     def _configure(self, number: int) -> Path:
-        data, file = self._place / f"node-{number}", self._place / f"node-{number}.json"
+        data = self._place / f"node-{number}"
+        file = self._place / f"node-{number}.json"
         data.mkdir()
-        host, peer = self.hosts[number], self._peer_hosts[number]
+        host = self.hosts[number]
+        peer = self._peer_hosts[number]
         listener = {"address": host, "cluster_address": peer, "tls_cert_file": self._certificate, "tls_key_file": self._key}
         file.write_text(json.dumps({
             "disable_mlock": True, "api_addr": f"https://{host}", "cluster_addr": f"https://{peer}", "listener": {"tcp": listener},

@@ -24,14 +24,16 @@ from .load import LoadFailed, cpu_seconds
 from .sizing import Footprint, sizing
 from .table import Table, markdown, say
 
-OURS, OTHER = "Conclave", "the other executable"
+OURS = "Conclave"
+OTHER = "the other executable"
 CLIENTS = 63
 IDLE_CONNECTIONS = 3_000
 CHANGES_PER_SECOND = 5
 MEMORY_MIB = 200
 # Single-use requests are prepared in advance: for `INITIAL_RATE` per second in the first turn, then for `HEADROOM`
 # times the previous turn's rate.
-INITIAL_RATE, HEADROOM = 6_000, 1.6
+INITIAL_RATE = 6_000
+HEADROOM = 1.6
 # How many of a million secrets are read: far more than fit in the CPU caches.
 SAMPLE_SIZE = 60_000
 # The maximum CPU time of a read among many secrets, as a ratio to one among few.
@@ -75,7 +77,10 @@ class Comparison:
 
     def __init__(self, row: Row, stores: Sequence[Store], secrets: dict[str, Sequence[int]], loader: LoadRunner, rounds: int) -> None:
         """`secrets` maps each store's name to the numbers of the secrets to use."""
-        self.row, self._secrets, self._loader, self._rounds = row, secrets, loader, rounds
+        self.row = row
+        self._secrets = secrets
+        self._loader = loader
+        self._rounds = rounds
         self.turns: dict[str, list[Turn]] = {store.name: [] for store in stores}
         say(row.what)
         reads = {store.name: self._reads(store) for store in stores}
@@ -107,7 +112,8 @@ class Comparison:
         return self._take_turn(store, reads, number)
 
     def _take_turn(self, store: Store, reads: list[bytes], number: int) -> Turn:
-        row, so_far = self.row, self.turns[store.name]
+        row = self.row
+        so_far = self.turns[store.name]
         if row.name == "first-reads":
             requests = reads[number::self._rounds]
         elif row.write_share:
@@ -158,7 +164,8 @@ def background_changes(change: Callable[[int], None], secrets: Sequence[int], se
 
 def open_idle_connections(fleet: Fleet, stack: ExitStack) -> float:
     """Opens connections that read once and then stay idle. Returns the node memory per connection, in bytes."""
-    context, read = tls_context(fleet.doors[0].ca_file), fleet.request("read", 0)
+    context = tls_context(fleet.doors[0].ca_file)
+    read = fleet.request("read", 0)
 
     def connect(number: int) -> None:
         address, _, port = fleet.hosts[number % NODES].partition(":")
@@ -193,7 +200,9 @@ def measure_fleet(table: Table, place: Path, rows: Sequence[Row], other: Path | 
     place.mkdir()
     # Raise the open-file limit for the idle connections.
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    loader, contests, bytes_per_connection = LoadRunner(place, seconds), [], 0.0
+    loader = LoadRunner(place, seconds)
+    contests = []
+    bytes_per_connection = 0.0
     with ExitStack() as stack:
         say(f"three nodes get {TEAMS} roles and {secrets:,} secrets")
         fleets = [Fleet(OURS, place / "ours", stack, None, secrets), *([Fleet(OTHER, place / "other", stack, other, secrets)] if other else [])]
@@ -242,9 +251,11 @@ def costs_table(contests: Sequence[Comparison]) -> str:
 def add_goals(table: Table, contests: Sequence[Comparison]) -> float:
     """Adds the comparisons with goals to the table. Returns the peak memory of any node, in bytes."""
     for contest in contests:
-        row, ours = contest.row, contest.typical()
+        row = contest.row
+        ours = contest.typical()
         for peer in list(contest.turns)[1:]:
-            theirs, cost = contest.typical(peer), contest.ratio(peer, lambda turn: turn.microseconds)
+            theirs = contest.typical(peer)
+            cost = contest.ratio(peer, lambda turn: turn.microseconds)
             figures = f"{row.what}: processor time, us; peer {peer}", f"{ours.microseconds:,.0f}", f"{theirs.microseconds:,.0f}", f"{cost:.2f}"
             if peer == OTHER and row.limits:
                 rounds = contest.ratios(peer, lambda turn: turn.microseconds)
@@ -267,7 +278,8 @@ def measure_many(table: Table, place: Path, few: int, many: int, *, rounds: int,
     """Compares the cost of the fleet's reads in a store with many secrets and in one with few."""
     place.mkdir()
     with ExitStack() as stack:
-        fleets, secrets = [], dict[str, Sequence[int]]()
+        fleets = []
+        secrets = dict[str, Sequence[int]]()
         for name, size in ((OURS, many), ("few", few)):
             say(f"three nodes get {size:,} secrets")
             fleets.append(Fleet(name, place / name, stack, None, size))

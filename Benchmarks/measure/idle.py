@@ -56,11 +56,14 @@ def measure_idle(table: Table, conclave: Conclave, place: Path, *, threads: int)
 
 def write(conclave: Conclave, place: Path, threads: int) -> int:
     """Writes until at least WRITES log entries have been applied. Returns their number."""
-    first, written, rate = applied_index(conclave), 0, float(INITIAL_WRITES_PER_SECOND)
+    first = applied_index(conclave)
+    written = 0
+    rate = float(INITIAL_WRITES_PER_SECOND)
     while written < WRITES:
         requests = conclave.writes(LEADER, int(HEADROOM * rate * TURN_SECONDS))
         load = wrk(conclave.url(LEADER), requests, place, again=False, seconds=TURN_SECONDS, threads=threads, pids=conclave.pids)
-        rate, written = load.requests_per_second, applied_index(conclave) - first
+        rate = load.requests_per_second
+        written = applied_index(conclave) - first
         say(f"  {written:,} writes, {rate:,.0f}/s")
     return written
 
@@ -74,7 +77,9 @@ def applied_index(conclave: Conclave) -> int:
 
 def idle_cost(node: Node) -> Cost:
     time.sleep(SETTLE_SECONDS)
-    began, tasks, seconds = time.monotonic(), task_count(node), cpu_seconds([node.pid])
+    began = time.monotonic()
+    tasks = task_count(node)
+    seconds = cpu_seconds([node.pid])
     time.sleep(IDLE_SECONDS)
     took = time.monotonic() - began
     # Read the CPU time first, so that it excludes rendering the metrics page again.

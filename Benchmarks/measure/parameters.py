@@ -11,12 +11,14 @@ from support.parameters import RawSSM
 from .load import CONNECTIONS, VERSIONS_PER_SECRET, cpu_seconds, load_all, token, value, wait_until_quiet, without_trail, wrk
 from .table import Table
 
-FLOOR, GOAL = 1.3, 1.0
+FLOOR = 1.3
+GOAL = 1.0
 # Reads cycle through this many names.
 READ_COUNT = 1_000
 # Writes per round, unless the round's time runs out first.
 WRITE_COUNT = 6_000
-SECRET, KINDS = "secret", ("String", "SecureString")
+SECRET = "secret"
+KINDS = ("String", "SecureString")
 
 
 def create(node: Node, side: str, names: list[str]) -> None:
@@ -53,7 +55,8 @@ def measure_parameters(table: Table, place: Path, loops: int, rounds: int, secon
     try:
         node.init()
         node.start()
-        sides, text = [SECRET, *KINDS], value()
+        sides = [SECRET, *KINDS]
+        text = value()
         read_names = {side: [f"/read/{side}/{number:06d}" for number in range(READ_COUNT)] for side in sides}
         for side in sides:
             create(node, side, read_names[side])

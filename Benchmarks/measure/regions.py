@@ -109,7 +109,8 @@ def measure_lag(table: Table, regions: Regions, seconds: int) -> None:
         with background_writes(regions, busy, rate) as count:
             lags = sorted(probe(regions, f"lag/{rate}", seconds))
             written = count()
-        median, p99 = statistics.median(lags), lags[len(lags) * 99 // 100]
+        median = statistics.median(lags)
+        p99 = lags[len(lags) * 99 // 100]
         table.add(
             f"2 regions: from a write's answer until its replica has it, at {written / seconds:.0f} writes a second; median / p99, ms",
             f"{median * 1e3:.0f} / {p99 * 1e3:.0f}", goal=f"p99 < {LAG_SECONDS * 1e3:.0f}", met=p99 < LAG_SECONDS)
@@ -119,7 +120,9 @@ def measure_lag(table: Table, regions: Regions, seconds: int) -> None:
 def background_writes(regions: Regions, names: Sequence[str], rate: int) -> Iterator[Callable[[], int]]:
     """Writes at `rate` in the background, as far as the nodes keep up. Yields a function that returns the count so far.
     """
-    door, text, stop = regions.home.door(LEADER), value(), threading.Event()
+    door = regions.home.door(LEADER)
+    text = value()
+    stop = threading.Event()
     written = 0
 
     def work() -> None:
@@ -154,7 +157,8 @@ def probe(regions: Regions, prefix: str, seconds: int) -> list[float]:
         with door.connect() as home, regions.away.connect() as away:
             number = 0
             while time.monotonic() < until:
-                name, number = f"{prefix}/{prober}/{number}", number + 1
+                name = f"{prefix}/{prober}/{number}"
+                number = number + 1
                 made = {"Name": name, "SecretString": "x", "ClientRequestToken": token(number), "AddReplicaRegions": [{"Region": REGION}]}
                 assert home.exchange(door.sign("CreateSecret", made).render()).status == 200
                 answered = time.monotonic()

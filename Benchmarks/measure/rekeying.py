@@ -23,7 +23,9 @@ def measure_rekeying(table: Table, place: Path, count: int, threads: int) -> Non
     with ExitStack() as stack:
         conclave = Conclave(place / "rekeying", stack)
         say(f"3 nodes get new keys, with {count:,} secrets")
-        door, url, data = conclave.door(LEADER), conclave.url(LEADER), conclave.node(LEADER).data
+        door = conclave.door(LEADER)
+        url = conclave.url(LEADER)
+        data = conclave.node(LEADER).data
         create_secrets(door, range(count))
         bodies = [{"SecretId": secret_name(number)} for number in range(0, count, max(1, count // READ_SECRETS))]
         # Warm up, since the day's first read of a secret is also a write.

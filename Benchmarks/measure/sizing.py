@@ -11,7 +11,10 @@ from .table import markdown
 
 CLIENT_COUNTS = (100, 10_000, 1_000_000)
 # Each client has its own secret. Once per period it connects, reads some secrets, and disconnects.
-PERIOD_SECONDS, READS, VERSIONS, WRITE_SHARE = 300, 10, 5, 0.02
+PERIOD_SECONDS = 300
+READS = 10
+VERSIONS = 5
+WRITE_SHARE = 0.02
 # The maximum CPU utilization of the two remaining nodes when one is down.
 UTILIZATION = 0.5
 DAY_SECONDS = 86_400

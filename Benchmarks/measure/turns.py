@@ -91,7 +91,9 @@ def take_turns(contenders: Sequence[Contender], place: Path, *, again: bool, sec
             signal_all(contender.pids, signal.SIGSTOP)
         for turn in range(-WARM_TURNS, round(seconds / TURN_SECONDS)):
             for contender, load, work in zip(contenders, loads, works):
-                count, used, began = sent_count(load), cpu_seconds(contender.pids), time.monotonic()
+                count = sent_count(load)
+                used = cpu_seconds(contender.pids)
+                began = time.monotonic()
                 signal_all([*contender.pids, load], signal.SIGCONT)
                 time.sleep(TURN_SECONDS)
                 signal_all([load, *contender.pids], signal.SIGSTOP)

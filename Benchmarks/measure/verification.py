@@ -26,7 +26,8 @@ SECONDS_MAX = 600
 
 def measure_until(is_done: Callable[[], object], nodes: list[Node]) -> tuple[float, float]:
     """Waits for `is_done`. Returns the elapsed seconds, and the peak MiB of any node, excluding the page cache."""
-    began, memory = time.monotonic(), 0
+    began = time.monotonic()
+    memory = 0
     while not is_done():
         assert time.monotonic() - began < SECONDS_MAX and all(node.is_running for node in nodes), nodes[-1].log_tail()
         memory = max(memory, *(node.memory() for node in nodes))
@@ -43,7 +44,8 @@ def measure_verification(table: Table, place: Path, sizes: list[int]) -> None:
     """Stores the secrets with the last release, so that the first start after an upgrade is measured too."""
     old = subprocess.run([REPOSITORY / "Cluster/previous", "--last", "--build"], capture_output=True, text=True, check=True).stdout.strip()
     for size in sizes:
-        what, cluster = f"{size:,} secrets", Cluster(place / f"verification-{size}", binary=old, options=without_trail())
+        what = f"{size:,} secrets"
+        cluster = Cluster(place / f"verification-{size}", binary=old, options=without_trail())
         say(f"verification of {what}")
         try:
             source = cluster.start(1).nodes[0]
@@ -78,7 +80,8 @@ def measure_start(table: Table, node: Node, what: str) -> None:
 
 
 def measure_repair(table: Table, cluster: Cluster, what: str) -> None:
-    source, node = cluster.nodes[0], cluster.join()
+    source = cluster.nodes[0]
+    node = cluster.join()
     cluster.wait_until_healthy(SECONDS_MAX)
     assert node.stop() == 0
     with (node.data / "state" / "data.mdb").open("r+b") as file:

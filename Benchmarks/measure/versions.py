@@ -18,7 +18,9 @@ RATIO_MAX = 1.05
 
 
 def measure_versions(table: Table, conclave: Conclave, place: Path, *, rounds: int, threads: int) -> None:
-    door, url, pids = conclave.door(LEADER), conclave.url(LEADER), conclave.pids
+    door = conclave.door(LEADER)
+    url = conclave.url(LEADER)
+    pids = conclave.pids
 
     def cost(names: list[str]) -> float:
         """Returns the CPU seconds per write, summed over all nodes."""

@@ -28,9 +28,12 @@ WAIT_SECONDS = 55
 # Time for a watch call to reach its node and start waiting.
 SETTLE_SECONDS = 0.02
 
-CORE_PERCENT_GOAL, CORE_PERCENT_FLOOR = 2, 10
-MEMORY_MIB_GOAL, MEMORY_MIB_FLOOR = 300, 1024
-SPEEDUP_GOAL, SPEEDUP_FLOOR = 20, 5
+CORE_PERCENT_GOAL = 2
+CORE_PERCENT_FLOOR = 10
+MEMORY_MIB_GOAL = 300
+MEMORY_MIB_FLOOR = 1024
+SPEEDUP_GOAL = 20
+SPEEDUP_FLOOR = 5
 
 
 def measure_watch(table: Table, place: Path, watchers: int, *, rounds: int, seconds: int) -> None:
@@ -69,8 +72,10 @@ def put_call(door: Door, name: str, number: int) -> bytes:
 
 
 def measure_lag(table: Table, conclave: Conclave, writer_role: str, watcher_role: str, numbers: range, secrets: int) -> None:
-    writer_door, watcher_door = conclave.door(writer_role), conclave.door(watcher_role)
-    writes, lags = [], []
+    writer_door = conclave.door(writer_role)
+    watcher_door = conclave.door(watcher_role)
+    writes = []
+    lags = []
     with writer_door.connect() as writer, watcher_door.connect() as watcher:
         cursor = current_cursor(watcher_door, watcher)
         for number in numbers:
@@ -143,7 +148,8 @@ class IdleWatchers:
 
     def serve(self, seconds: float) -> int:
         """Renews finished watch calls for `seconds`. Returns how many finished."""
-        end, calls = time.monotonic() + seconds, 0
+        end = time.monotonic() + seconds
+        calls = 0
         while True:
             for key, _ in self._selector.select(max(0, end - time.monotonic())):
                 connection, name = key.data
@@ -166,7 +172,8 @@ def measure_idle(table: Table, conclave: Conclave, count: int, seconds: int) -> 
 
         def cost(seconds: float) -> tuple[float, float, float]:
             """Returns the node's CPU use in percent of a core, its memory in MiB, and the calls per second."""
-            began, used = time.monotonic(), cpu_seconds([node.pid])
+            began = time.monotonic()
+            used = cpu_seconds([node.pid])
             calls = watchers.serve(seconds)
             took = time.monotonic() - began
             return 100 * (cpu_seconds([node.pid]) - used) / took, resident_bytes(node.pid) / 2**20, calls / took

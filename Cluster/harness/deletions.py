@@ -17,7 +17,8 @@ class ScheduledDeletions:
     """Schedules the deletion of one secret and one KMS key. The cluster must be healthy."""
 
     def __init__(self, cluster: Cluster) -> None:
-        self._secrets, self._keys = Caller(cluster), Caller(cluster, "kms")
+        self._secrets = Caller(cluster)
+        self._keys = Caller(cluster, "kms")
         self._name = "scheduled/deletion"
         self._secrets.insist("create_secret", Name=self._name, SecretString="recoverable", ClientRequestToken=str(uuid.uuid4()))
         self._secrets.insist("delete_secret", SecretId=self._name, RecoveryWindowInDays=WINDOW_DAYS)

@@ -50,7 +50,8 @@ class Replica(Object):
 
     def set_up(self, client: Client) -> bool:
         here, there = client.rng.sample(client.bench.endpoints.regions(), 2)
-        self._primary, self._replica = Side("primary", here), Side("replica", there)
+        self._primary = Side("primary", here)
+        self._replica = Side("replica", there)
         if client.rng.random() < self.promoted_share:
             self._promotion = client.rng.randrange(self.versions_max // 2)
             self._should_force = client.rng.random() < self.forced_share
@@ -103,7 +104,8 @@ class Replica(Object):
             "put_secret_value", self._node(client, side), SecretId=self.key, SecretString=f"{VALUE_PREFIX}{value}", ClientRequestToken=token(value))
         client.note(self.model, self.key, "put", {"value": value, "in": side.role}, answer, {}, "fail" if answer.kind == "refused" else "")
         if answer.kind == "ok":
-            side.open, side.last = None, value
+            side.open = None
+            side.last = value
             side.count += 1
 
     def _insist(self, client: Client) -> None:

@@ -26,7 +26,8 @@ class DamageState(Fault):
         return "" if abilities.change_release else "an earlier release does not verify its state"
 
     def begin(self) -> str:
-        node, is_killed = self.one()[0], self.rng.random() < 0.5
+        node = self.one()[0]
+        is_killed = self.rng.random() < 0.5
         if not (node.data / "state" / "data.mdb").exists():
             raise Refused("the node has no state file")
         # Remove the damage record: a node that is damaged twice within a day stays out of the cluster.

@@ -12,8 +12,10 @@ PAGE_BYTES = 4096
 HEADER_BYTES = 16
 NO_PAGE = 2**64 - 1
 # Offsets in a meta page: the root page of the table catalog, and the commit number.
-CATALOG_ROOT, COMMIT = 128, 144
-BRANCH_FLAG, OVERFLOW_FLAG = 1, 1
+CATALOG_ROOT = 128
+COMMIT = 144
+BRANCH_FLAG = 1
+OVERFLOW_FLAG = 1
 
 
 @dataclass(frozen=True)
@@ -92,7 +94,8 @@ class StateFile:
     def damage_at_random(self, rng: random.Random) -> str:
         """Flips a bit in a key, a value or a page header, or zeroes a page. Returns a description of the damage."""
         table = rng.choice(sorted(name for name, pages in self.pages.items() if pages))
-        page, kind = rng.choice(self.pages[table]), rng.choice(["key", "value", "header", "zeroes"] if table else ["header", "zeroes"])
+        page = rng.choice(self.pages[table])
+        kind = rng.choice(["key", "value", "header", "zeroes"] if table else ["header", "zeroes"])
         if kind == "zeroes":
             self.zero(page)
         elif kind == "header":

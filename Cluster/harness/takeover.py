@@ -41,7 +41,8 @@ class TakeOver(RegionFault):
         lost, heir = self.both
         self._key = f"chaos/takeover/{self.rng.getrandbits(48):x}"
         self._callers = {cluster: Caller(cluster) for cluster in self.both}
-        began, is_killed = time.monotonic_ns(), self.rng.random() < 0.5
+        began = time.monotonic_ns()
+        is_killed = self.rng.random() < 0.5
         try:
             self._prepare(lost, heir)
             self._lose(lost, heir, is_killed)

@@ -35,7 +35,9 @@ def compare(
 
     For `calls`, see `Client.call`. A record with an addendum may be a second record of the same call.
     """
-    answered, sent, seen = set(), set(), set()
+    answered = set()
+    sent = set()
+    seen = set()
     outliving = 0
     for call in calls:
         seen.update(call["saw"])
@@ -49,7 +51,8 @@ def compare(
     addenda: Counter[str] = Counter()
     written = set()
     for record in records:
-        request, version = record["requestID"], (record["requestParameters"] or {}).get("clientRequestToken")
+        request = record["requestID"]
+        version = (record["requestParameters"] or {}).get("clientRequestToken")
         if request in answered or version in sent:
             (addenda if "addendum" in record else counts)[request] += 1
         if "errorCode" not in record:

@@ -37,7 +37,8 @@ class WatchLog:
 
 
 def violations(heard: WatchLog, secrets: Mapping[str, WriteLog]) -> dict[str, list[str]]:
-    backwards, forbidden = [], []
+    backwards = []
+    forbidden = []
     last: dict[str, int] = {}
     for name, step in heard.changes:
         if step < last.get(name, 0):
@@ -60,6 +61,7 @@ def compare(watchers: Sequence[WatchLog], secrets: Mapping[str, WriteLog]) -> tu
         f"the watcher '{heard.name}' {what}: {len(cases):,} times, such as {', '.join(cases[:SHOWN_MAX])}"
         for heard in watchers for what, cases in violations(heard, secrets).items() if cases]
     findings += [f"the watcher '{heard.name}' heard of no change, so it shows nothing" for heard in watchers if not heard.changes]
-    changes, again = sum(len(heard.changes) for heard in watchers), sum(len(heard.read_again) for heard in watchers)
+    changes = sum(len(heard.changes) for heard in watchers)
+    again = sum(len(heard.read_again) for heard in watchers)
     revocations = sum(secret.first_hidden is not None for secret in secrets.values())
     return findings, f"{changes:,} changes of {len(secrets):,} secrets, with {revocations:,} revocations; told to read again {again:,} times"

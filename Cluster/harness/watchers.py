@@ -88,7 +88,8 @@ class Writer:
 
     def __init__(self, clients_file: Path, rng: random.Random, stop: threading.Event) -> None:
         self.secrets: dict[str, WriteLog] = {}
-        self._manager, self._iam = Endpoints([clients_file], 1), Endpoints([clients_file], 1, "iam")
+        self._manager = Endpoints([clients_file], 1)
+        self._iam = Endpoints([clients_file], 1, "iam")
         self._rng = rng
         self._stop = stop
         # Whether an attempt for this secret has an unknown outcome, and so may still take effect later.

@@ -9,7 +9,8 @@ from harness.replica_check import check
 
 SECOND = 10**9
 # When the last fault ended, and when the clients stopped.
-HEALED, STOPPED = 50 * SECOND, 60 * SECOND
+HEALED = 50 * SECOND
+STOPPED = 60 * SECOND
 
 
 class History:

@@ -21,7 +21,9 @@ def record(request: str, token: str = "", **more: Any) -> dict[str, Any]:
     return {"requestID": request, "requestParameters": {"clientRequestToken": token} if token else None, **more}
 
 
-WRITE, READ, LATE = record("write", "answered"), record("read"), record("late", "cut short", addendum={})
+WRITE = record("write", "answered")
+READ = record("read")
+LATE = record("late", "cut short", addendum={})
 
 
 def test_complete_trails_pass() -> None:

@@ -29,8 +29,11 @@ class Saver:
     """A node whose snapshots need a two-part upload. It saves only when a test tells it to."""
 
     def __init__(self, store: Store, folder: Path) -> None:
-        self.store, self.gate, self.bucket = store, S3Proxy(store), store.new_bucket()
-        self.url, self.value = f"s3://{self.bucket}/{PREFIX}", new_value()
+        self.store = store
+        self.gate = S3Proxy(store)
+        self.bucket = store.new_bucket()
+        self.url = f"s3://{self.bucket}/{PREFIX}"
+        self.value = new_value()
         self.node = Node(folder, options=[*WATCHED, "--snapshot-url", f"{self.url}/", *self.gate.flags])
 
     def begin(self) -> None:
@@ -54,7 +57,8 @@ class Saver:
 
     def save(self, weather: Responder = Request.forward) -> str:
         """Saves exactly one snapshot, by making the store refuse the next one. Returns the snapshot's name."""
-        before, keys = self.names(), set()
+        before = self.names()
+        keys = set()
 
         def once(request: Request) -> Reply | None:
             if request.operation == "CreateMultipartUpload":

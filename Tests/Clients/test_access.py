@@ -113,7 +113,8 @@ def test_tag_conditions_restrict_teams_to_their_own_secrets(sm, value, login, us
     """A typical team policy: users must tag new secrets with their team, and may use only secrets with that tag."""
     team = {"StringEquals": {"aws:ResourceTag/Team": "${aws:PrincipalTag/Team}"}}
     client = login(user, statement("*", Condition=team), Tags=[{"Key": "Team", "Value": "red"}])
-    ours, theirs = new_name(), new_name()
+    ours = new_name()
+    theirs = new_name()
     client.create_secret(Name=ours, SecretString=value, Tags=[{"Key": "Team", "Value": "red"}])
     sm.create_secret(Name=theirs, SecretString=value, Tags=[{"Key": "Team", "Value": "blue"}])
     assert client.get_secret_value(SecretId=ours)["SecretString"] == value
@@ -198,7 +199,8 @@ def test_resource_policy_grants_cross_account_access(node, sm, value):
     assert made.returncode == 0, made.stderr
     account = json.loads(made.stdout)
     other = node.client(aws_access_key_id=account["access_key_id"], aws_secret_access_key=account["secret_access_key"])
-    default, shared = new_name(), new_name()
+    default = new_name()
+    shared = new_name()
     arns = [
         sm.create_secret(Name=default, SecretString=value)["ARN"],
         sm.create_secret(Name=shared, SecretString=value, KmsKeyId=make_key(node, let(account["account"], "kms:*")))["ARN"],

@@ -23,7 +23,9 @@ class Grantee:
     """A new user, role or group, with a client that has its permissions."""
 
     def __init__(self, node: Node, kind: str = "user") -> None:
-        self.node, self.kind, self.iam = node, kind, node.client(service="iam")
+        self.node = node
+        self.kind = kind
+        self.iam = node.client(service="iam")
         self.name = new_name("holder-")[:40]
         self.arn = self.iam.create_user(UserName=self.name)["User"]["Arn"]
         self.key = self.iam.create_access_key(UserName=self.name)["AccessKey"]
@@ -59,8 +61,10 @@ def create(node: Node, *names: str, **more: Any) -> list[str]:
 
 @pytest.mark.parametrize("kind", ["role", "user", "group"])
 def test_grant_and_revoke_a_folder(node: Node, folder: str, kind: str) -> None:
-    holder, pattern = Grantee(node, kind), f"{folder}/*"
-    inside, outside = [f"{folder}/a", f"{folder}/b/c"], [folder, f"{folder}2/a"]
+    holder = Grantee(node, kind)
+    pattern = f"{folder}/*"
+    inside = [f"{folder}/a", f"{folder}/b/c"]
+    outside = [folder, f"{folder}2/a"]
     create(node, *inside, *outside, KmsKeyId=make_key(node))
     printed = json.loads(holder.run("grant", "--read", pattern, "--print").stdout)
     assert not holder.reads(inside[0])
@@ -79,7 +83,8 @@ def test_grant_and_revoke_a_folder(node: Node, folder: str, kind: str) -> None:
     ("${aws:username}/*", ["USER/key"]),
 ])
 def test_pattern_matches_exactly_the_expected_secret_names(node: Node, folder: str, pattern: str, matched: list) -> None:
-    holder, key = Grantee(node), make_key(node)
+    holder = Grantee(node)
+    key = make_key(node)
     names = {name: f"{folder}/{name.replace('USER', holder.name)}" for name in ("db", "dB", "db-admin", "db-backup", "USER/key", "USER2/key")}
     holder.change("grant", "--write", f"{folder}/{pattern}")
     created = [name for name in names if outcome(holder.sm.create_secret, Name=names[name], SecretString="x", KmsKeyId=key) == "ok"]
@@ -88,9 +93,12 @@ def test_pattern_matches_exactly_the_expected_secret_names(node: Node, folder: s
 
 
 def test_a_writer_cannot_widen_its_access(node: Node, folder: str) -> None:
-    holder, key, name = Grantee(node), make_key(node), f"{folder}/db"
+    holder = Grantee(node)
+    key = make_key(node)
+    name = f"{folder}/db"
     holder.change("grant", "--write", f"{folder}/*")
-    sm, own = holder.sm, {"SecretId": name}
+    sm = holder.sm
+    own = {"SecretId": name}
     made = sm.create_secret(Name=name, SecretString=new_value(), KmsKeyId=key)
     sm.put_secret_value(**own, SecretString=new_value())
     sm.update_secret(**own, SecretString=new_value(), Description="changed")
@@ -98,7 +106,8 @@ def test_a_writer_cannot_widen_its_access(node: Node, folder: str) -> None:
     sm.delete_secret(**own, RecoveryWindowInDays=7, ForceDeleteWithoutRecovery=False)
     sm.restore_secret(**own)
     assert holder.reads(name)
-    kms, context = as_somebody(node, holder.key, "kms"), {"SecretARN": made["ARN"]}
+    kms = as_somebody(node, holder.key, "kms")
+    context = {"SecretARN": made["ARN"]}
     sealed = node.client(service="kms").encrypt(KeyId=key, Plaintext=b"x", EncryptionContext=context)["CiphertextBlob"]
     tags = [{"Key": "team", "Value": "other"}]
     for call, members in (
@@ -125,7 +134,8 @@ def test_grant_allows_kms_keys_only_for_its_own_secrets(node: Node, folder: str)
 
 @LONG
 def test_concurrent_grants_accumulate_beyond_the_inline_policy_limit(node: Node, folder: str) -> None:
-    holder, second = Grantee(node), Grantee(node)
+    holder = Grantee(node)
+    second = Grantee(node)
     names = [f"{folder}/{name}" for name in ("a.b", "a_b", "A.b", "c", "d", "e", "f", "g", "h", "i", "j")]
     create(node, *names)
     with ThreadPoolExecutor(len(names)) as pool:
@@ -149,7 +159,8 @@ def test_concurrent_grants_accumulate_beyond_the_inline_policy_limit(node: Node,
 
 
 def test_revoke_lists_policies_that_still_allow_reading(node: Node, folder: str) -> None:
-    holder, pattern = Grantee(node, "group"), f"{folder}/*"
+    holder = Grantee(node, "group")
+    pattern = f"{folder}/*"
     [arn] = create(node, f"{folder}/a")
     by_group = holder.change("grant", "--write", f"{folder}/a")["policy_name"]
     holder.kind = "user"
@@ -168,7 +179,8 @@ def test_revoke_lists_policies_that_still_allow_reading(node: Node, folder: str)
 
 
 def test_revoke_reports_policies_it_is_not_allowed_to_check(node: Node, folder: str) -> None:
-    holder, administrator = Grantee(node), Grantee(node)
+    holder = Grantee(node)
+    administrator = Grantee(node)
     holder.iam.attach_user_policy(UserName=administrator.name, PolicyArn="arn:aws:iam::aws:policy/IAMFullAccess")
     holder.change("grant", "--read", folder)
     key = administrator.key

@@ -28,14 +28,16 @@ def policy(*statements: tuple[str, str], **more: Any) -> str:
         {"Effect": "Allow", "Action": action, "Resource": "*", "Principal": {"AWS": account}, **more} for account, action in statements]})
 
 
-OWNER_ONLY, SHARED = policy((OTHER, "kms:*")), policy((OTHER, "kms:*"), (ACCOUNT, "kms:Encrypt"))
+OWNER_ONLY = policy((OTHER, "kms:*"))
+SHARED = policy((OTHER, "kms:*"), (ACCOUNT, "kms:Encrypt"))
 
 
 class Pair:
     """A primary secret, and a replica that is not associated yet. Each has its own KMS key."""
 
     def __init__(self, node: Node, root: dict) -> None:
-        self.node, self.other = node, functools.partial(as_somebody, node, root)
+        self.node = node
+        self.other = functools.partial(as_somebody, node, root)
         self.ours, self.theirs = node.client(), self.other()
         self.our_key = node.client(service="kms").create_key()["KeyMetadata"]["Arn"]
         self.key = self.other("kms").create_key(Policy=SHARED)["KeyMetadata"]["Arn"]
@@ -87,7 +89,8 @@ def pair(accounts) -> Pair:
 
 
 def user_without(pair: Pair, iam: Any, action: str, *more: dict) -> Any:
-    name, statement = new_name("user-"), {"Effect": "Allow", "NotAction": action, "Resource": "*"}
+    name = new_name("user-")
+    statement = {"Effect": "Allow", "NotAction": action, "Resource": "*"}
     iam.create_user(UserName=name)
     iam.put_user_policy(UserName=name, PolicyName="rest", PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [statement, *more]}))
     return as_somebody(pair.node, iam.create_access_key(UserName=name)["AccessKey"])
@@ -103,7 +106,8 @@ def test_replica_lifecycle_from_association_to_promotion(pair):
     pair.theirs.tag_resource(SecretId=pair.replica, Tags=[{"Key": "theirs", "Value": ""}])
     pair.until("InSync")
     assert (pair.value(), pair.value("AWSPREVIOUS")) == ("second", "first")
-    here, there = pair.ours.describe_secret(SecretId=pair.primary), pair.theirs.describe_secret(SecretId=pair.replica)
+    here = pair.ours.describe_secret(SecretId=pair.primary)
+    there = pair.theirs.describe_secret(SecretId=pair.replica)
     assert (there["Description"], there["VersionIdsToStages"], there["Tags"]) == ("d", here["VersionIdsToStages"], [{"Key": "theirs", "Value": ""}])
     assert [(row["ReplicaSecretARN"], row["ReplicationStatus"]) for row in pair.replica_rows()] == [(pair.replica, "InSync")]
     with refusal("InvalidRequestException", containing=["DisassociateCrossAccountReplica"]):
@@ -195,7 +199,8 @@ def test_disabled_key_blocks_replication_until_it_is_enabled(pair):
 
 
 def test_replication_role_is_authorized_for_every_copy(pair):
-    iam, name = pair.node.client(service="iam"), new_name("role-")
+    iam = pair.node.client(service="iam")
+    name = new_name("role-")
     role = iam.create_role(RoleName=name, AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT}))["Role"]["Arn"]
     iam.put_role_policy(RoleName=name, PolicyName="keys", PolicyDocument=document("kms:*", Resource="*"))
     with refusal("InvalidParameterException", containing=["can't assume"]):
@@ -227,7 +232,8 @@ def test_replication_is_audited_in_both_accounts(pair):
         return {event["EventName"]: event["CloudTrailEvent"] for event in found.build_full_result()["Events"]}
 
     pair.associate()
-    ours, theirs = pair.node.client(service="cloudtrail"), pair.other("cloudtrail")
+    ours = pair.node.client(service="cloudtrail")
+    theirs = pair.other("cloudtrail")
     wait_for(lambda: {"AcceptCrossAccountReplication", "ReplicationReceived"} <= set(events(theirs, pair.replica)), 30, "the records")
     for name in ("AssociateCrossAccountReplica", "ReplicationSent"):
         assert pair.replica in events(ours, pair.primary)[name]
@@ -249,7 +255,8 @@ def test_replication_survives_key_rotation_and_leader_failure(tmp_path):
     try:
         leader, (follower, _) = cluster.start().leader_and_others()
         root = other_root(follower)
-        pair, readers = Pair(follower, root), [as_somebody(node, root) for node in cluster.nodes]
+        pair = Pair(follower, root)
+        readers = [as_somebody(node, root) for node in cluster.nodes]
         pair.associate()
         assert conclave("operator", "rotate-keys", "--no-wait", "--data-dir", follower.data).returncode == 0
         wait_for(has_rotated, 60, "the rotation to end", every=0.5)

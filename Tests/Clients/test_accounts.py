@@ -96,7 +96,8 @@ def test_new_root_key_is_printed_as_text_and_not_logged(node):
 
 
 def test_every_node_accepts_a_new_root_key_immediately(tmp_path):
-    cluster, trigger = Cluster(tmp_path), tmp_path / "trigger"
+    cluster = Cluster(tmp_path)
+    trigger = tmp_path / "trigger"
     try:
         leader, (slow, _) = cluster.start().leader_and_others()
         assert slow.stop() == 0
@@ -162,8 +163,10 @@ def test_account_aliases_are_unique(node):
 
 
 def test_cross_account_trust_does_not_pass_to_a_recreated_user(node):
-    ours, theirs = account_cli(node, "create"), account_cli(node, "create")
-    iam, their_iam = client(node, ours, "iam"), client(node, theirs, "iam")
+    ours = account_cli(node, "create")
+    theirs = account_cli(node, "create")
+    iam = client(node, ours, "iam")
+    their_iam = client(node, theirs, "iam")
     base = {"Version": "2012-10-17", "Statement": {"Effect": "Allow", "Action": "sts:AssumeRole"}}
 
     def user() -> tuple[str, Any]:

@@ -70,12 +70,15 @@ class Bystander:
     """A user whose calls must still succeed during a flood."""
 
     def __init__(self, node: Node, of: Identity | None = None) -> None:
-        self.node, self.caller, revoked = node, user(node, "*", of=of), user(node, of=of)
+        self.node = node
+        self.caller = user(node, "*", of=of)
+        revoked = user(node, of=of)
         self.secret = self.caller.sm.create_secret(Name=new_name(), SecretString="v" * 65_536)["ARN"]
         self.key = {"UserName": revoked.arn.split("/")[-1], "AccessKeyId": revoked.credentials["AccessKeyId"]}
 
     def assert_is_served(self) -> None:
-        node, caller = self.node, self.caller
+        node = self.node
+        caller = self.caller
         calls = {
             "read": request(node, caller, "GetSecretValue", "secretsmanager", SecretId=self.secret),
             "search": request(node, caller, "SearchSecrets", Text="clients"),
@@ -99,8 +102,11 @@ def flood(node: Node, call: bytes, connection_count: int) -> Iterator[Counter[st
     """
     thread_count = min(connection_count, FLOOD_THREADS_MAX)
     outcomes: Counter[str] = Counter()
-    lock, stop, started = threading.Lock(), threading.Event(), threading.Semaphore(0)
-    context, greeting = node.tls_context(), node.sign("GetRandomPassword", {}).render()
+    lock = threading.Lock()
+    stop = threading.Event()
+    started = threading.Semaphore(0)
+    context = node.tls_context()
+    greeting = node.sign("GetRandomPassword", {}).render()
 
     def repeat(connections: list[Connection]) -> None:
         with selectors.DefaultSelector() as selector:
@@ -196,7 +202,8 @@ LOADS = {
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("name", [pytest.param(name, marks=[] if name == "query" else [LONG]) for name in LOADS])
 def test_flood_by_one_caller_does_not_block_others(make_node, name):
-    node, load = start_capped(make_node(options=AUDITED, log_level="info")), LOADS[name]
+    node = start_capped(make_node(options=AUDITED, log_level="info"))
+    load = LOADS[name]
     bystanders = [Bystander(node), Bystander(node, of=neighbour(node))]
     call = load.make(node, user(node, *load.rights), bystanders[0].secret)
     with flood(node, call, load.connection_count) as outcomes:
@@ -232,7 +239,9 @@ def begin_watch(node: Node, caller: Identity, stack: ExitStack) -> Connection:
 
 def test_role_sessions_share_one_watcher_quota_and_throttling_is_audited(make_node):
     node = make_node(options=[*AUDITED, "--watchers-max", "4"]).start()
-    (_, pods), colleague, outsider = role_sessions(node, 5), user(node), neighbour(node)
+    (_, pods) = role_sessions(node, 5)
+    colleague = user(node)
+    outsider = neighbour(node)
     with ExitStack() as stack:
         fleet = []
         for pod in pods[:4]:
@@ -255,7 +264,8 @@ def test_role_sessions_share_one_watcher_quota_and_throttling_is_audited(make_no
 def test_sustained_throttling_raises_a_finding_and_every_call_is_counted(make_node):
     node = make_node(options=[*AUDITED, "--watchers-max", "1", "--audit-keep-bytes", str(4 << 20)]).start()
     role, (holder, pod) = role_sessions(node, 2)
-    call, outcomes = watch_request(node, pod), []
+    call = watch_request(node, pod)
+    outcomes = []
 
     def throttle_and_read_findings() -> list[dict]:
         outcomes.extend(node.send(call).code for _ in range(50))

@@ -348,7 +348,8 @@ def test_old_credentials_are_served_until_they_expire(start, pod, cluster):
 @pytest.mark.parametrize("code", ["InvalidClientTokenId", "AccessDenied", "ExpiredToken"])
 def test_agent_serves_no_credentials_once_the_cluster_refuses_it(start, pod, cluster, code):
     agent = start(pod)
-    cluster.refusal, cluster.refusal_code = 403, code
+    cluster.refusal = 403
+    cluster.refusal_code = code
     agent.signal(signal.SIGHUP)
     wait_for(lambda: agent.ask()[0] == 403, 10, "the end of the old credentials")
     cause = f"the agent has no credentials to give out: the cluster refuses: {code}: it's not for you"
@@ -372,10 +373,13 @@ def test_agent_stops_promptly_during_a_pending_request(start, pod, cluster):
 
 
 def test_secret_files_are_written_and_kept_up_to_date(start, pod, cluster, tmp_path):
-    old, new = new_value("ä" * 20_000), new_value()
+    old = new_value("ä" * 20_000)
+    new = new_value()
     cluster.values["prod/db", "AWSCURRENT"] = {"SecretString": old}
     cluster.values["prod/db", "AWSPREVIOUS"] = {"SecretBinary": base64.b64encode(b"\0\xff").decode()}
-    current, previous, trace = tmp_path / "current", tmp_path / "previous", tmp_path / "told"
+    current = tmp_path / "current"
+    previous = tmp_path / "previous"
+    trace = tmp_path / "told"
     (tmp_path / "agent.yaml").write_text(
         f"secrets: [{{name: prod/db, path: {previous}, mode: 0440, version-stage: AWSPREVIOUS}}]\n"
         f"refresh-seconds: 1\nreload-command: 'cat {current} >> {trace}; echo ${{AWS_ROLE_ARN-}}${{AWS_SECRET_ACCESS_KEY-}} >> {trace}'\n")
@@ -404,7 +408,9 @@ def test_one_reload_command_runs_at_a_time(start, pod, cluster, tmp_path):
     ends.
     """
     cluster.values["x", "AWSCURRENT"] = {"SecretString": "one"}
-    file, trace, may_end = tmp_path / "x", tmp_path / "told", tmp_path / "may-end"
+    file = tmp_path / "x"
+    trace = tmp_path / "told"
+    may_end = tmp_path / "may-end"
     command = f"echo begun $(cat {file}) >> {trace}; until [ -e {may_end} ]; do sleep 0.1; done; echo ended >> {trace}"
     agent = start(pod, "--secret", f"x={file}", "--reload-command", command)
     try:

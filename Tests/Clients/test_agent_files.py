@@ -19,7 +19,9 @@ from test_agent import ROLE, Agent, FakeCluster
 
 pytestmark = pytest.mark.about("agent")
 
-cluster, pod, start = test_agent.cluster, test_agent.pod, test_agent.start
+cluster = test_agent.cluster
+pod = test_agent.pod
+start = test_agent.start
 
 as_root = pytest.mark.skipif(os.getuid() != 0, reason="needs a second user, a device or a mount")
 OTHER_USER = 54321
@@ -67,7 +69,8 @@ def mode(path: Path) -> int:
 
 
 def test_symlinks_are_followed_and_preserved(start, pod, cluster, tmp_path):
-    memory, app = tmp_path / "memory", tmp_path / "app"
+    memory = tmp_path / "memory"
+    app = tmp_path / "app"
     (memory / "deep").mkdir(parents=True)
     app.mkdir()
     (memory / "old").write_text("old")
@@ -95,7 +98,8 @@ def test_symlinks_are_followed_and_preserved(start, pod, cluster, tmp_path):
 @as_root
 @pytest.mark.parametrize("path", ["app/file", "app/folder/kept", "app/ours"])
 def test_another_users_symlink_cannot_redirect_a_write(pod, tmp_path, path):
-    app, private = tmp_path / "app", tmp_path / "private"
+    app = tmp_path / "app"
+    private = tmp_path / "private"
     app.mkdir()
     private.mkdir()
     (private / "kept").write_text("kept")
@@ -111,7 +115,9 @@ def test_another_users_symlink_cannot_redirect_a_write(pod, tmp_path, path):
 
 @as_root
 def test_another_users_symlink_is_followed_only_into_their_directory(start, pod, cluster, tmp_path):
-    release, private, current = tmp_path / "release", tmp_path / "private", tmp_path / "current"
+    release = tmp_path / "release"
+    private = tmp_path / "private"
+    current = tmp_path / "current"
     (release / "secrets").mkdir(parents=True)
     (private / "secrets").mkdir(parents=True)
     os.chown(release, OTHER_USER, OTHER_USER)
@@ -242,7 +248,9 @@ def test_token_file_cannot_overwrite_the_web_identity_token(pod, tmp_path):
 
 @pytest.mark.parametrize("end", [signal.SIGTERM, signal.SIGKILL])
 def test_pending_reload_survives_an_agent_restart(start, pod, cluster, tmp_path, end):
-    app, works, trace = tmp_path / "app", tmp_path / "works", tmp_path / "told"
+    app = tmp_path / "app"
+    works = tmp_path / "works"
+    trace = tmp_path / "told"
     app.mkdir()
     options = ("--refresh-seconds", "1", "--secret", f"x={app}/x", "--reload-command", f"test -e {works} && cat {app}/x >> {trace}")
     agent = start(pod, *options)
@@ -268,7 +276,8 @@ def test_pending_reload_survives_an_agent_restart(start, pod, cluster, tmp_path,
 
 
 def test_pending_reload_runs_once_its_directory_exists(start, pod, tmp_path):
-    volume, trace = tmp_path / "volume", tmp_path / "told"
+    volume = tmp_path / "volume"
+    trace = tmp_path / "told"
     volume.mkdir()
     (volume / "x").write_text("pl41n-x")
     (volume / "x").chmod(0o400)
@@ -280,7 +289,8 @@ def test_pending_reload_runs_once_its_directory_exists(start, pod, tmp_path):
 
 
 def test_reload_interrupted_by_a_kill_runs_again(start, pod, tmp_path):
-    killed, trace = tmp_path / "killed", tmp_path / "told"
+    killed = tmp_path / "killed"
+    trace = tmp_path / "told"
     options = ("--secret", f"x={tmp_path}/x", "--reload-command", f"if mkdir {killed}; then kill -KILL $PPID; else echo told > {trace}; fi")
     assert Agent(tmp_path, pod, *options).process.wait(20) == -signal.SIGKILL
     start(pod, *options)
@@ -288,7 +298,8 @@ def test_reload_interrupted_by_a_kill_runs_again(start, pod, tmp_path):
 
 
 def test_a_reload_command_may_change_the_mode(start, pod, cluster, tmp_path):
-    file, trace = tmp_path / "x", tmp_path / "told"
+    file = tmp_path / "x"
+    trace = tmp_path / "told"
     agent = start(pod, "--refresh-seconds", "1", "--secret", f"x={file}", "--reload-command", f"chmod 440 {file}; umask >> {trace}")
     wait_for_log(agent, "ran the reload command")
     wait_for_polls(cluster)
@@ -315,7 +326,8 @@ def test_external_mode_change_is_reverted_while_the_reload_fails(start, pod, clu
 
 
 def test_restoring_a_mode_does_not_trigger_a_reload(start, pod, cluster, tmp_path):
-    file, trace = tmp_path / "x", tmp_path / "told"
+    file = tmp_path / "x"
+    trace = tmp_path / "told"
     agent = start(pod, "--refresh-seconds", "1", "--secret", f"x={file}", "--reload-command", f"echo >> {trace}")
     wait_for_log(agent, "ran the reload command")
     file.chmod(0o644)
@@ -344,7 +356,10 @@ def test_only_the_missing_secret_is_retried(start, pod, cluster, tmp_path):
 
 
 def test_sighup_reloads_the_configuration(start, pod, cluster, tmp_path):
-    file, x, y, trace = tmp_path / "agent.yaml", tmp_path / "x", tmp_path / "y", tmp_path / "told"
+    file = tmp_path / "agent.yaml"
+    x = tmp_path / "x"
+    y = tmp_path / "y"
+    trace = tmp_path / "told"
     del pod["AWS_ROLE_ARN"]
     file.write_text(f"role-arn: {ROLE}\nsecrets: [{{name: x, path: {x}}}]\n")
     agent = start(pod, "--config", str(file))

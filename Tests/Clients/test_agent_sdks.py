@@ -12,7 +12,9 @@ from support.debian import unpacked
 from support.node import Node, executable
 from support.programs import conda
 
-cluster, pod, start = test_agent.cluster, test_agent.pod, test_agent.start
+cluster = test_agent.cluster
+pod = test_agent.pod
+start = test_agent.start
 
 pytestmark = [pytest.mark.about("agent"), pytest.mark.real]
 

@@ -76,7 +76,8 @@ def sample_requests(node, service, operation, marker):
 
 
 def test_every_call_by_every_kind_of_caller_has_one_record(node):
-    iam, everything = node.client(service="iam"), document("*", Resource="*")
+    iam = node.client(service="iam")
+    everything = document("*", Resource="*")
     keys = [iam.create_access_key(UserName=iam.create_user(UserName=user)["User"]["UserName"])["AccessKey"] for user in ("ann", "nobody")]
     iam.put_user_policy(UserName="ann", PolicyName="all", PolicyDocument=everything)
     role = iam.create_role(RoleName="all", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT}))["Role"]["Arn"]
@@ -89,7 +90,8 @@ def test_every_call_by_every_kind_of_caller_has_one_record(node):
     operations = set(re.findall(r'service="(\w+)",operation="(\w+)"', "".join(metrics(node))))
     operations -= {("other", "other"), ("sts", "AssumeRoleWithWebIdentity")}
     assert len(operations) > 130
-    marker, calls = "Marker" + new_name(""), {}
+    marker = "Marker" + new_name("")
+    calls = {}
     for service, operation in sorted(operations):
         for body, options in sample_requests(node, service, operation, marker):
             for key, caller in zip(keys, callers):
@@ -104,7 +106,8 @@ def test_every_call_by_every_kind_of_caller_has_one_record(node):
     assert sorted(record["requestID"] for record in found) == sorted(calls)
     for record in found:
         service, operation, key, (kind, name), answer = calls[record["requestID"]]
-        who, outcome = record["userIdentity"], record["conclave"]["outcome"]
+        who = record["userIdentity"]
+        outcome = record["conclave"]["outcome"]
         assert (record["eventSource"].split(".")[0], record["eventName"], record["sourceIPAddress"]) == (service, operation, "127.0.0.1")
         assert (who["type"], who["accessKeyId"], who["accountId"], who["arn"].endswith(name)) == (kind, key["AccessKeyId"], ACCOUNT, True)
         response_text = f"{answer.headers}{answer.body!r}"
@@ -146,7 +149,9 @@ def test_every_kind_of_read_records_the_version_it_returned(node, sm, secret, na
 
 @pytest.mark.about("parameterstore")
 def test_parameter_records_contain_versions_but_no_values(node):
-    ssm, name, values = user_clients(node, "ssm:*", "kms:*")("ssm"), new_name("/audited/"), [new_value(), new_value()]
+    ssm = user_clients(node, "ssm:*", "kms:*")("ssm")
+    name = new_name("/audited/")
+    values = [new_value(), new_value()]
     key = node.client(service="kms").create_key()["KeyMetadata"]["Arn"]
     answers = [
         ssm.put_parameter(Name=name, Value=values[0], Type="String", Tags=[{"Key": "team", "Value": "blue"}]),

@@ -27,7 +27,8 @@ def rsyslog(folder: Path, root: Path, driver: str) -> Iterator[int]:
     """Runs an rsyslog that accepts only node.test and writes each message's host name and text to `received`."""
     programs = unpacked("rsyslog", "rsyslog-gnutls", "rsyslog-openssl", "libestr0", "libfastjson4")
     libraries = next(programs.glob("usr/lib/*/rsyslog/imtcp.so")).parents[1]
-    certificate, port = certify(folder, "rsyslog", root, hosts=["127.0.0.1"]), free_port()
+    certificate = certify(folder, "rsyslog", root, hosts=["127.0.0.1"])
+    port = free_port()
     (folder / "rsyslog.conf").write_text(f"""
         global(workDirectory="{folder}" maxMessageSize="128k" defaultNetstreamDriverCAFile="{root}"
                defaultNetstreamDriverCertFile="{certificate}" defaultNetstreamDriverKeyFile="{key_of(certificate)}")
@@ -49,7 +50,8 @@ def rsyslog(folder: Path, root: Path, driver: str) -> Iterator[int]:
 @LONG
 @pytest.mark.parametrize("driver", ["gtls", pytest.param("ossl", marks=pytest.mark.real)])
 def test_rsyslog_accepts_records_only_with_a_trusted_client_certificate(make_node, tmp_path: Path, driver: str) -> None:
-    root, received = certify(tmp_path, "root"), tmp_path / "received"
+    root = certify(tmp_path, "root")
+    received = tmp_path / "received"
     wrong = certify(tmp_path, "other", certify(tmp_path, "other-root"), hosts=["other.test"], usage="clientAuth")
     right = certify(tmp_path, "node", root, hosts=["node.test"], usage="clientAuth")
     with rsyslog(tmp_path, root, driver) as port:
@@ -69,7 +71,8 @@ def test_rsyslog_accepts_records_only_with_a_trusted_client_certificate(make_nod
 
 
 def test_node_presents_its_client_certificate_to_the_sink(make_node, tmp_path: Path) -> None:
-    authority, client = Authority(tmp_path), certify(tmp_path, "node", hosts=["node.test"], usage="clientAuth")
+    authority = Authority(tmp_path)
+    client = certify(tmp_path, "node", hosts=["node.test"], usage="clientAuth")
     (tmp_path / "header").write_text("Bearer word")
     with receiving(authority) as receiver:
         receiver.context.load_verify_locations(client)

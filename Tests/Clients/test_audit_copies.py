@@ -39,7 +39,8 @@ def pair(tmp_path):
 
 def create_and_read_secret(node):
     """Creates a secret and reads it once. Returns its name and the read's request ID."""
-    name, client = new_name(), node.client()
+    name = new_name()
+    client = node.client()
     client.create_secret(Name=name, SecretString="x")
     return name, client.get_secret_value(SecretId=name)["ResponseMetadata"]["RequestId"]
 
@@ -101,7 +102,8 @@ def test_repair_restores_a_damaged_original_and_a_damaged_copy(cluster):
     source, holder, _ = cluster.nodes
     name, request = create_and_read_secret(source)
     wait_until_copied(cluster, source, name)
-    original, copy = file_containing(source.data / "audit", name), file_containing(copy_folders(cluster, source)[0], name)
+    original = file_containing(source.data / "audit", name)
+    copy = file_containing(copy_folders(cluster, source)[0], name)
     damaged = corrupt_record(original, name), corrupt_record(copy, name)
     done = conclave("audit", "verify", "--data-dir", holder.data)
     assert done.returncode == 1 and f"audit/{original.name}" in done.stdout and f"audit-copies/node-1/{copy.name}" in done.stdout
@@ -207,7 +209,8 @@ def test_records_survive_the_loss_of_their_node_and_removal_of_all_copy_holders(
     for old in (first, second):
         cluster.join()
         cluster.wait_until_healthy()
-        number, asked = cluster.number(old), cluster.nodes[-1]
+        number = cluster.number(old)
+        asked = cluster.nodes[-1]
         last, last_request = create_and_read_secret(old)
         done = run(asked, "cluster", "remove", "--node", number)
         assert (done.returncode, done.stderr) == (0, "")

@@ -18,7 +18,8 @@ from test_audit_copies import audited_cluster, copy_folders, file_containing, re
 pytestmark = pytest.mark.about("audit")
 
 # The names have equal lengths, so that the edit keeps the record's frame intact.
-TRUE_NAME, FORGED_NAME = "mallory", "charlie"
+TRUE_NAME = "mallory"
+FORGED_NAME = "charlie"
 READ_FILTER = ("--action", "GetSecretValue")
 INCOMPLETE = "Records of node 1 may be missing: some are damaged"
 
@@ -26,7 +27,8 @@ INCOMPLETE = "Records of node 1 may be missing: some are damaged"
 def forge(folder, secret):
     """Replaces the reader's name in the record of the read, in the uncompressed audit file."""
     file = file_containing(folder, secret)
-    content, start = file.read_bytes(), 32
+    content = file.read_bytes()
+    start = 32
     while length := int.from_bytes(content[start:start + 4], "big"):
         frame = content[start:start + length + 21]
         if secret.encode() in frame and TRUE_NAME.encode() in frame:
@@ -98,7 +100,8 @@ def test_a_remote_export_has_every_record_once(trail):
 
 @pytest.mark.parametrize("order", ["newest", "oldest"])
 def test_paging_continues_past_the_edited_record(trail, order):
-    query, found = {"action": "GetSecretValue", "order": order, "limit": 1}, []
+    query = {"action": "GetSecretValue", "order": order, "limit": 1}
+    found = []
     while True:
         page = call(trail.holder, "conclave", "Conclave.SearchAuditRecords", query)
         found += page["records"]

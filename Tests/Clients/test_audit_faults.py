@@ -40,7 +40,8 @@ def list_secrets_status(node, count=1):
 def split_frames(content):
     """Returns the file's header followed by its frames, so that record 1 has index 1."""
     assert content.startswith(b"conclave-audit-1")
-    parts, offset = [content[:32]], 32
+    parts = [content[:32]]
+    offset = 32
     while length := int.from_bytes(content[offset:offset + 4], "big"):
         parts.append(content[offset:offset + length + 21])
         offset += length + 21
@@ -98,7 +99,8 @@ def test_verify_reports_a_missing_file_between_two_others(audited):
     wait_until_anchored(audited.start())
     folder = audited.data / "audit"
     wait_for(lambda: len(list(folder.glob("*.records"))) == 1, 60, "the compression")
-    [_, middle], [newest] = sorted(folder.glob("*.packed")), folder.glob("*.records")
+    [_, middle] = sorted(folder.glob("*.packed"))
+    [newest] = folder.glob("*.records")
     middle.unlink()
     [finding] = verdicts(audited)[0]["findings"]
     assert (finding["record"], finding["unchecked_through"]) == (int(middle.stem), int(newest.stem) - 1)

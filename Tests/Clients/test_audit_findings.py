@@ -33,7 +33,8 @@ def test_unwritable_trail_raises_a_finding(make_node):
 
 @LONG
 def test_sink_that_rejects_records_raises_a_finding(make_node, tmp_path):
-    authority, header = Authority(tmp_path), tmp_path / "header"
+    authority = Authority(tmp_path)
+    header = tmp_path / "header"
     header.write_text("Bearer wrong\n")
     with receiving(authority) as receiver:
         receiver.willing.set()

@@ -33,7 +33,8 @@ def test_records_after_a_corrupt_byte_survive_a_restart(audited, place):
     number = records(audited, "--action", "ListSecrets")[0]["conclave"]["record"]
     audited.stop()
     [file] = (audited.data / "audit").glob("*.records")
-    content, ends = bytearray(file.read_bytes()), [32]
+    content = bytearray(file.read_bytes())
+    ends = [32]
     while length := int.from_bytes(content[ends[-1]:ends[-1] + 4], "big"):
         ends.append(ends[-1] + length + 21)
     content[ends[number - (place > 0)] + place] ^= 0x41
@@ -103,8 +104,11 @@ def test_maximum_size_tags_are_recorded(audited):
 def test_denied_calls_get_small_records_and_are_only_counted_over_quota(audited):
     audited.start(options=["--audit-keep-bytes", str(4 << 20)]).client().create_secret(Name="early")
     outsider = neighbour(audited)
-    flooder, colleague = user(audited, of=outsider), user(audited, of=outsider)
-    iam, rng, count = as_somebody(audited, flooder.credentials, "iam"), random.Random(1), 400
+    flooder = user(audited, of=outsider)
+    colleague = user(audited, of=outsider)
+    iam = as_somebody(audited, flooder.credentials, "iam")
+    rng = random.Random(1)
+    count = 400
     iam.meta.events.register("before-send", lambda request, **_: request.headers.__setitem__("User-Agent", rng.randbytes(500).hex()))
     for _ in range(count):
         name = "".join(chr(rng.randrange(0x4E00, 0x9FFF)) for _ in range(2_000))

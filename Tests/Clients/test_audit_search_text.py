@@ -37,7 +37,8 @@ def audited(tmp_path_factory):
 @pytest.mark.parametrize("operation", SEARCHES)
 def test_a_search_is_recorded_without_its_text(audited, operation):
     service, members = SEARCHES[operation]
-    allowed, refused = user(audited, "*"), user(audited)
+    allowed = user(audited, "*")
+    refused = user(audited)
     statuses = [signed(audited, who.credentials, service, operation, members(text)).status for who in (allowed, refused) for text in TEXTS]
     assert statuses[0] == 200 and statuses[2] == 400
     found = records(audited, "--action", operation)

@@ -128,7 +128,8 @@ def test_switch_applies_to_all_nodes_and_is_audited(cluster):
 @LONG
 def test_every_call_under_load_has_one_record_while_auditing_is_on(cluster):
     first = cluster.nodes[0]
-    is_over, answered = Event(), []
+    is_over = Event()
+    answered = []
 
     def work(node):
         while not is_over.is_set():
@@ -215,7 +216,8 @@ def test_cluster_from_an_earlier_release_stays_unaudited_until_switched_on(tmp_p
     request.addfinalizer(node.end)
     node.secret_access_key = (tmp_path / "access-key").read_text()
     if source == "snapshot":
-        key, node.data = node.data / "seal.key", tmp_path / "restored"
+        key = node.data / "seal.key"
+        node.data = tmp_path / "restored"
         node.options += ["--seal-key-file", str(key)]
         told(node, "operator", "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", key)
     wait_for_finding(node.start(), "audit-off", "cluster")

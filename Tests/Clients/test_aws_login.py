@@ -25,7 +25,10 @@ def provider(tmp_path: Path) -> Iterator[MockProvider]:
 
 @pytest.mark.parametrize("flags", [[], ["--remote"]], ids=["same-device", "remote"])
 def test_aws_login_reads_a_secret_and_renews_credentials(own_node: Node, provider: MockProvider, tmp_path: Path, flags: list) -> None:
-    node, program, name, value = own_node, conda("awscli=2") / "bin" / "aws", new_name("prod/payments/"), new_value()
+    node = own_node
+    program = conda("awscli=2") / "bin" / "aws"
+    name = new_name("prod/payments/")
+    value = new_value()
     node.client().create_secret(Name=name, SecretString=value)
     enable(node, provider)
     for arguments in [

@@ -58,7 +58,8 @@ def test_manual_lists_exactly_the_existing_policies(node):
 
 
 def test_only_the_client_policy_can_read_values(node, sm):
-    name, key = new_name(), make_key(node)
+    name = new_name()
+    key = make_key(node)
     sm.create_secret(Name=name, SecretString=new_value(), KmsKeyId=key)
     sm.create_secret(Name=f"{name}/default", SecretString=new_value())
     blob = node.client(service="kms").encrypt(KeyId=key, Plaintext=b"x")["CiphertextBlob"]
@@ -89,7 +90,8 @@ def test_manual_recipe_for_human_users_works(node, sm, tmp_path):
         done = subprocess.run(["bash", "-c", command], env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120)
         assert done.returncode == 0, f"{command}\n{done.stderr}"
     ann = Identity(node, "", json.loads(done.stdout)["AccessKey"]).sm
-    own, other = ann.create_secret(Name=new_name("dev/"), SecretString="x"), sm.create_secret(Name=new_name("prod/"), SecretString="x")
+    own = ann.create_secret(Name=new_name("dev/"), SecretString="x")
+    other = sm.create_secret(Name=new_name("prod/"), SecretString="x")
     assert [outcome(call, SecretId=one["ARN"]) for one in (own, other) for call in (ann.describe_secret, ann.get_secret_value)] == [
         "ok", "ok", "ok", DENIED]
 
@@ -120,7 +122,9 @@ def test_new_policies_require_a_completed_upgrade(make_node, last_release):
 def test_new_policies_require_regions_sharing_the_account_to_upgrade(tmp_path, last_release):
     regions = Regions(tmp_path, away_binary=last_release)
     try:
-        home, away, iam = regions.home, regions.away, regions.home.client(service="iam")
+        home = regions.home
+        away = regions.away
+        iam = regions.home.client(service="iam")
         regions.operate(away, "accounts", "follow", HOME)
         regions.operate(home, "accounts", "share", AWAY)
         somebody = user(home)
@@ -140,7 +144,9 @@ def test_new_policies_require_regions_sharing_the_account_to_upgrade(tmp_path, l
 def test_accounts_using_new_policies_cannot_be_shared_with_the_previous_release(tmp_path, last_release):
     regions = Regions(tmp_path, away_binary=last_release)
     try:
-        home, away, iam = regions.home, regions.away, regions.home.client(service="iam")
+        home = regions.home
+        away = regions.away
+        iam = regions.home.client(service="iam")
 
         def share() -> subprocess.CompletedProcess:
             return conclave("region", "accounts", "share", AWAY, "--data-dir", home.data)
@@ -165,7 +171,9 @@ def test_accounts_using_new_policies_cannot_be_shared_with_the_previous_release(
 def test_accounts_using_new_policies_can_be_shared_right_after_pairing(tmp_path, options):
     regions = Regions(tmp_path)
     try:
-        home, away, token = regions.home, regions.away, tmp_path / "token"
+        home = regions.home
+        away = regions.away
+        token = tmp_path / "token"
         somebody = user_with_policies(home, "ReadOnlyAccess")
         # Unpairing makes each region forget the other's feature level.
         regions.operate(home, "remove", AWAY)

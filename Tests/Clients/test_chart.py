@@ -112,7 +112,8 @@ def test_rendered_resources_match_kubernetes_schemas() -> None:
 @pytest.mark.parametrize("name", VALUES)
 def test_pods_are_restricted_and_mount_the_files_they_reference(name: str) -> None:
     for resource in (one(rendered(name), kind) for kind in ("StatefulSet", "Job", "Pod")):
-        context, volumes = pod(resource)["securityContext"], {volume["name"]: volume for volume in pod(resource)["volumes"]}
+        context = pod(resource)["securityContext"]
+        volumes = {volume["name"]: volume for volume in pod(resource)["volumes"]}
         assert context["runAsNonRoot"] and context["seccompProfile"] == {"type": "RuntimeDefault"}
         assert all(set(volume) <= {"name", "configMap", "emptyDir", "persistentVolumeClaim", "projected", "secret"} for volume in volumes.values())
         for container in containers(resource):
@@ -164,7 +165,8 @@ def test_rendering_is_deterministic_and_has_no_install_hooks_for_argo_cd() -> No
 
 
 def test_changing_the_replica_count_restarts_no_node() -> None:
-    three, five = rendered("default"), render({"replicas": 5})
+    three = rendered("default")
+    five = render({"replicas": 5})
     assert one(three, "StatefulSet")["spec"]["template"] == one(five, "StatefulSet")["spec"]["template"]
     assert one(five, "StatefulSet")["metadata"]["annotations"] == {"conclave/nodes": "5"}
     assert one(three, "Job")["metadata"]["name"] != one(five, "Job")["metadata"]["name"], "a Job cannot be changed"
@@ -207,7 +209,8 @@ def test_network_policies_have_numeric_ports_and_allow_openshifts_dns() -> None:
     for resources in (rendered("all"), plain):
         policies = [resource for resource in resources if resource["kind"] == "NetworkPolicy"]
         assert all(isinstance(port, int) for policy in policies for port, _ in ports(policy, "ingress") | ports(policy, "egress"))
-        policy, node = one(policies, "NetworkPolicy", "conclave"), pod(one(resources, "StatefulSet"))["containers"][0]
+        policy = one(policies, "NetworkPolicy", "conclave")
+        node = pod(one(resources, "StatefulSet"))["containers"][0]
         assert ports(policy, "ingress") == {(port["containerPort"], "TCP") for port in node["ports"]}
         assert ports(policy, "egress") >= {(5353, "UDP"), (5353, "TCP")}
 
@@ -271,7 +274,8 @@ def test_certificate_rules_and_dashboard_are_complete() -> None:
     assert rules["spec"] == yaml.safe_load((REPOSITORY / "Deploy/watch/alerts.yaml").read_text())
     assert rules["metadata"]["labels"]["release"] == "prometheus"
     assert one(resources, "ConfigMap", "conclave-dashboard")["data"]["conclave.json"] == (REPOSITORY / "Deploy/watch/dashboard.json").read_text()
-    monitor, service = one(resources, "ServiceMonitor")["spec"], one(resources, "Service", "conclave-nodes")
+    monitor = one(resources, "ServiceMonitor")["spec"]
+    service = one(resources, "Service", "conclave-nodes")
     assert monitor["selector"]["matchLabels"].items() <= service["metadata"]["labels"].items()
     assert monitor["endpoints"][0]["port"] in [port["name"] for port in service["spec"]["ports"]]
     assert service["spec"]["publishNotReadyAddresses"], "for metrics and old data without a majority"

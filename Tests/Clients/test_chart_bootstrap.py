@@ -33,7 +33,8 @@ def api_server(credentials: Path, objects: dict[str, dict]) -> Iterator[str]:
             self.end_headers()
             self.wfile.write(body)
 
-    authority, context = Authority(credentials), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    authority = Authority(credentials)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(*authority.issue())
     authority.file.rename(credentials / "ca.crt")
     with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
@@ -47,7 +48,8 @@ def api_server(credentials: Path, objects: dict[str, dict]) -> Iterator[str]:
 
 def test_the_issuer_is_registered_if_the_pods_token_has_several_audiences(own_node: Node, tmp_path: Path) -> None:
     """Pod tokens have several audiences on k3s, RKE2 and AKS."""
-    provider, client = IdentityProvider(tmp_path, "kubernetes.test"), own_node.client_environment()
+    provider = IdentityProvider(tmp_path, "kubernetes.test")
+    client = own_node.client_environment()
     (tmp_path / "token").touch(0o600)
     (tmp_path / "token").write_text(provider.token(aud=[provider.url, "k3s"]))
     key = {name: base64.b64encode(client[name].encode()).decode() for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")}

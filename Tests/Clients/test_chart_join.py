@@ -12,7 +12,9 @@ pytestmark = pytest.mark.about("kubernetes")
 
 
 def test_node_waits_until_the_ca_file_is_mounted(tmp_path, request):
-    node, token, mounted = Node(tmp_path / "pod"), tmp_path / "token", tmp_path / "ca.pem"
+    node = Node(tmp_path / "pod")
+    token = tmp_path / "token"
+    mounted = tmp_path / "ca.pem"
     request.addfinalizer(node.end)
     node.directory.mkdir(exist_ok=True)
     token.write_text("a.b.c")

@@ -54,7 +54,8 @@ def wait_until_all_read(nodes: list[Node], name: str, value: str) -> None:
 
 
 def store_secret(cluster: Cluster) -> tuple[str, str]:
-    name, value = new_name(), new_value()
+    name = new_name()
+    value = new_value()
     cluster.client().create_secret(Name=name, SecretString=value)
     return name, value
 
@@ -94,7 +95,8 @@ def test_node_rejoins_after_the_other_nodes_old_certificates_expired(cluster):
 def test_node_removed_while_down_cannot_rejoin(cluster):
     """A fourth node stays down, so that the others keep the keys that the removed node knows."""
     *others, removed = cluster.nodes
-    away, number = cluster.join(), cluster.number(removed)
+    away = cluster.join()
+    number = cluster.number(removed)
     cluster.wait_until_healthy()
     removed.kill()
     cluster.ask(lambda data: cluster.program.remove(data, number))

@@ -16,7 +16,8 @@ pytestmark = pytest.mark.about("kernel")
 
 def test_the_file_shrinks_under_writes_and_keeps_no_deleted_ciphertext(make_node):
     node = make_node(options=findings.WATCHED, log_level="info").start()
-    client, names = node.client(), [f"large/{number}" for number in range(300)]
+    client = node.client()
+    names = [f"large/{number}" for number in range(300)]
     for name in names:
         assert node.call("CreateSecret", {"Name": name, "SecretString": "x" * 65_000, "ClientRequestToken": os.urandom(16).hex()}).status == 200
     client.list_secrets()

@@ -61,7 +61,8 @@ def firefox(tmp_path: Path) -> Iterator[Firefox]:
     webdriver = pytest.importorskip("selenium.webdriver", reason="selenium needs Python 3.10")
     program = system_program("firefox-esr", "firefox-esr")
     options = webdriver.FirefoxOptions()
-    options.binary_location, options.accept_insecure_certs = program, True
+    options.binary_location = program
+    options.accept_insecure_certs = True
     options.add_argument("-headless")
     options.ignore_local_proxy_environment_variables()
     # An explicit driver path stops selenium from searching for one. MOZ_DISABLE_NONLOCAL_CONNECTIONS makes Firefox exit
@@ -78,7 +79,8 @@ def firefox(tmp_path: Path) -> Iterator[Firefox]:
 
 
 def test_sign_in_browse_create_and_reveal_a_secret(firefox: Firefox, make_node: Any) -> None:
-    node, value = make_node(options=AUDITED).start(), new_value()
+    node = make_node(options=AUDITED).start()
+    value = new_value()
     for name in "prod/payments/stripe-key", "prod/mail/relay":
         node.client().create_secret(Name=name, SecretString=new_value())
     firefox.driver.get(f"{node.endpoint}/console")

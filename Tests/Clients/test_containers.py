@@ -34,7 +34,9 @@ KUBERNETES = [
     for resource in yaml.safe_load_all((REPOSITORY / "Deploy/kubernetes" / name).read_text())
 ]
 PAGE = (REPOSITORY / "docs/run/containers.md").read_text()
-API, PEERS, OPS = 8443, 8444, 9100
+API = 8443
+PEERS = 8444
+OPS = 9100
 
 
 class Network:
@@ -120,7 +122,8 @@ def assert_cluster_works(containers: list, key: dict, tmp_path: Path, losses: in
     """
     authority = tmp_path / "ca.pem"
     authority.write_text(containers[0].run("cluster", "authority"))
-    name, value = new_name(), new_value()
+    name = new_name()
+    value = new_value()
     containers[0].client(key, authority).create_secret(Name=name, SecretString=value)
     assert containers[-1].client(key, authority).get_secret_value(SecretId=name)["SecretString"] == value
     wait_for(lambda: json.loads(containers[0].run("cluster", "members", "--format", "json"))["tolerated_losses"] == losses, 60, "all to vote")

@@ -76,7 +76,8 @@ def session_by_own_provider(copy: Node, role: str) -> dict:
     """Gets a session as the copy's operator could: with standard commands, and without any key that the original still
     has.
     """
-    iam, provider = copy.client(service="iam"), IdentityProvider(copy.directory, "provider.example.org")
+    iam = copy.client(service="iam")
+    provider = IdentityProvider(copy.directory, "provider.example.org")
     arn = iam.create_open_id_connect_provider(Url=provider.url, ClientIDList=["sts.amazonaws.com"])["OpenIDConnectProviderArn"]
     operate(copy, "access", "provider-keys", arn, provider.key_set)
     iam.update_assume_role_policy(RoleName="admin", PolicyDocument=document("sts:AssumeRoleWithWebIdentity", Principal={"Federated": arn}))
@@ -89,8 +90,11 @@ def session_by_own_provider(copy: Node, role: str) -> dict:
 
 def test_restored_cluster_shares_no_sessions_with_the_original(make_node, save, release):
     original = make_node(binary=release).start()
-    role, before, snapshot = make_admin_role(original), session(original), save(original)
-    copy, other = snapshot.restore(), snapshot.restore().start()
+    role = make_admin_role(original)
+    before = session(original)
+    snapshot = save(original)
+    copy = snapshot.restore()
+    other = snapshot.restore().start()
     # This also holds while the copy stays at the snapshot's feature level.
     operate(copy, "cluster", "upgrade", "--hold")
     copy_sessions = [session(copy.start()), session_by_own_provider(copy, role)]
@@ -115,10 +119,13 @@ def test_restored_cluster_shares_no_sessions_with_the_original(make_node, save, 
 @LONG
 def test_old_snapshot_and_seal_key_cannot_forge_sessions_after_end_sessions(make_node, save, release, tmp_path):
     production = make_node(binary=release).start()
-    role, snapshot = make_admin_role(production), save(production)
+    role = make_admin_role(production)
+    snapshot = save(production)
     upgrade(production)
-    copy, now = snapshot.restore(release).start(), time.time()
-    by_commands, by_keyring = session_by_own_provider(copy, role), snapshot.root_session(now, now + HOUR)
+    copy = snapshot.restore(release).start()
+    now = time.time()
+    by_commands = session_by_own_provider(copy, role)
+    by_keyring = snapshot.root_session(now, now + HOUR)
     assert is_accepted(production, by_keyring), "the snapshot does hold the key"
 
     replace_seal(production, tmp_path / "new-seal.key")
@@ -138,9 +145,11 @@ def test_old_session_key_accepts_only_sessions_it_could_have_signed(make_node, s
     iam.create_user(UserName="ann")
     iam.put_user_policy(UserName="ann", PolicyName="all", PolicyDocument=document("*", Resource="*"))
     sts = as_somebody(node, iam.create_access_key(UserName="ann")["AccessKey"], "sts")
-    longest, snapshot = sts.get_session_token(DurationSeconds=36 * HOUR)["Credentials"], save(node)
+    longest = sts.get_session_token(DurationSeconds=36 * HOUR)["Credentials"]
+    snapshot = save(node)
     operate(node, "operator", "rotate-keys")
-    between, now = session(node), time.time()
+    between = session(node)
+    now = time.time()
     operate(node, "operator", "rotate-keys")
 
     assert is_accepted(node, longest) and is_accepted(node, between)
@@ -155,7 +164,8 @@ def test_ended_sessions_are_rejected_by_restarted_and_new_nodes(tmp_path):
     cluster = Cluster(tmp_path)
     try:
         leader, (watcher, down) = cluster.start().leader_and_others()
-        old, unused = session(leader), operate(leader, "cluster", "token", "create").strip()
+        old = session(leader)
+        unused = operate(leader, "cluster", "token", "create").strip()
         assert all(is_accepted(node, old) for node in cluster.nodes)
         down.kill()
         operate(watcher, "operator", "rotate-keys", "--end-sessions", "--no-wait")
@@ -201,7 +211,8 @@ def test_the_session_key_stays_until_the_upgrade_is_finished(make_node, last_rel
 @LONG
 def test_a_restored_cluster_runs_no_function_until_it_is_resumed(make_node, save, release):
     original = make_node(binary=release, options=["--short-schedules", "true"]).start()
-    client, receipt = original.client(), new_token()
+    client = original.client()
+    receipt = new_token()
     functions = {name: register(original) for name in ("claimed", "waiting", "scheduled")}
     for name, function in functions.items():
         client.create_secret(Name=name, SecretString=new_value())

@@ -66,7 +66,8 @@ def set_auth_methods(database: Database, login: Login, methods: str) -> None:
 
 
 def changes(database: Database, user: str) -> list[str]:
-    role, is_mariadb = new_role(database), database.engine == "mariadb"
+    role = new_role(database)
+    is_mariadb = database.engine == "mariadb"
     own = "WITH MAX_STATEMENT_TIME 2.5" if is_mariadb else "PASSWORD HISTORY 2 PASSWORD REQUIRE CURRENT FAILED_LOGIN_ATTEMPTS 1 PASSWORD_LOCK_TIME 1"
     return [
         f"ALTER USER {user} REQUIRE SSL WITH MAX_USER_CONNECTIONS 7 MAX_QUERIES_PER_HOUR 9000 PASSWORD EXPIRE INTERVAL 90 DAY",
@@ -101,7 +102,8 @@ def test_clone_loses_what_the_original_does_not_have(database: Database) -> None
 @ON_BOTH
 def test_original_never_loses_privileges_to_match_the_clone(database: Database) -> None:
     first = database.new_user()
-    user, current = first["username"], rotate(database, PAIR, first)
+    user = first["username"]
+    current = rotate(database, PAIR, first)
     database.sql(f"GRANT DELETE ON shop.orders TO {user}", f"ALTER USER {user} REQUIRE SSL")
     assert_fails(database, PAIR, current, f"only '{user}' has DELETE ON `shop`.`orders`, REQUIRE")
     assert database.accepts(first)
@@ -176,7 +178,8 @@ def test_an_expired_password_is_replaced(database: Database) -> None:
 @ON_MARIADB
 def test_retry_is_refused_if_another_account_shares_the_expired_password(database: Database) -> None:
     current = database.new_user()
-    user, pending = current["username"], next_login(current, "single")
+    user = current["username"]
+    pending = next_login(current, "single")
     database.sql(
         f"CREATE USER {user}@'10.%' IDENTIFIED BY '{current['password']}'", f"GRANT SELECT ON mysql.user TO {user}",
         f"ALTER USER {user} PASSWORD EXPIRE")
@@ -202,7 +205,8 @@ def test_expired_new_password_fails_the_test_step_until_set_again(database: Data
 @pytest.mark.parametrize("own", ["INTERVAL 90 DAY", "DEFAULT"])
 def test_password_lifetime_is_copied_even_if_the_password_expired(database: Database, own: str, others: str) -> None:
     current = database.new_user()
-    user, clone = current["username"], rotate(database, PAIR, current)["username"]
+    user = current["username"]
+    clone = rotate(database, PAIR, current)["username"]
     database.sql(f"ALTER USER {user} PASSWORD EXPIRE {own}", f"ALTER USER {clone} PASSWORD EXPIRE {others}", f"ALTER USER {clone} PASSWORD EXPIRE")
     assert definition(database, rotate(database, PAIR, current)) == definition(database, current)
 
@@ -286,7 +290,8 @@ def test_a_failing_rotation_locks_nobody_out(database: Database) -> None:
     first = database.new_user()
     database.sql(f"ALTER USER {first['username']} PASSWORD HISTORY 3 FAILED_LOGIN_ATTEMPTS 1 PASSWORD_LOCK_TIME 1")
     current = rotate(database, PAIR, first)
-    pending, wrong_admin = next_login(current, PAIR), database.administrator.but(password=new_value())
+    pending = next_login(current, PAIR)
+    wrong_admin = database.administrator.but(password=new_value())
     assert ask(database, "set", PAIR, current, pending, administrator=wrong_admin).startswith("Login failed: the administrator")
     assert database.accepts(first)
     assert [without_notes(ask(database, "set", PAIR, current, pending)) for _ in range(2)] == [SET, SET], "a retry, where reuse is forbidden"
@@ -317,6 +322,7 @@ def test_each_dynamic_privilege_has_its_own_grant_option(database: Database) -> 
         [f"REVOKE BACKUP_ADMIN ON *.* FROM {user}", f"GRANT BACKUP_ADMIN ON *.* TO {user}"],
     ):
         database.sql(*statements)
-        wanted, renewed = definition(database, current), rotate(database, PAIR, current)
+        wanted = definition(database, current)
+        renewed = rotate(database, PAIR, current)
         assert definition(database, renewed) == definition(database, current) == wanted
         current = renewed

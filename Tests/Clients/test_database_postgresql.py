@@ -68,7 +68,8 @@ def test_changes_to_the_current_user_are_copied_to_the_other(database: Database,
     plain = behaviour(database, current)
     database.sql(*(change.format(current["username"]) for change in CHANGES))
     for _ in range(2):
-        previous, current = current, rotate(database, PAIR, current, "VALID UNTIL", administrator=superuser)
+        previous = current
+        current = rotate(database, PAIR, current, "VALID UNTIL", administrator=superuser)
         assert behaviour(database, current) == behaviour(database, previous)
     assert behaviour(database, current)[0][-3:] == (True, True, True) and behaviour(database, current)[0][3] != plain[0][3]
 
@@ -85,7 +86,8 @@ def test_both_users_start_in_the_originals_default_role(database: Database) -> N
 
 def test_settings_removed_from_the_original_are_removed_from_the_clone(database: Database) -> None:
     first = database.new_user()
-    user, plain = first["username"], behaviour(database, first)
+    user = first["username"]
+    plain = behaviour(database, first)
     database.sql(f"ALTER ROLE {user} CONNECTION LIMIT 3 VALID UNTIL '2999-01-01'", f"ALTER ROLE {user} IN DATABASE shop SET work_mem = '7MB'")
     current = rotate(database, PAIR, rotate(database, PAIR, first))
     database.sql(f"ALTER ROLE {user} CONNECTION LIMIT -1 VALID UNTIL 'infinity'", f"ALTER ROLE {user} IN DATABASE shop RESET ALL")
@@ -104,7 +106,8 @@ def test_original_never_loses_settings_to_match_the_clone(database: Database) ->
 def test_clone_from_an_earlier_release_gets_the_missing_settings(database: Database) -> None:
     first = database.new_user()
     current = clone_of(database, first, "GRANT {app} TO {clone}", "ALTER ROLE {clone} SET role = {app}", "ALTER ROLE {app} SET work_mem = '7MB'")
-    wanted, pending = behaviour(database, first), next_login(current, PAIR)
+    wanted = behaviour(database, first)
+    pending = next_login(current, PAIR)
     assert ask(database, "check", PAIR, current).startswith(f"The two users differ: only '{first['username']}' has the setting work_mem")
     assert "the next rotation copies that" in ask(database, "set", PAIR, current, pending)
     assert behaviour(database, pending) == behaviour(database, rotate(database, PAIR, pending)) == wanted
@@ -144,8 +147,10 @@ def test_nologin_clone_stays_disabled(database: Database) -> None:
 
 
 def test_pg_hba_line_for_only_one_of_the_users_is_reported(database: Database, superuser: Login) -> None:
-    current, rules = database.new_user(), database.folder / "hba.conf"
-    user, before = current["username"], rules.read_text()
+    current = database.new_user()
+    rules = database.folder / "hba.conf"
+    user = current["username"]
+    before = rules.read_text()
     try:
         rules.write_text(f"host all {user} 10.0.0.0/8 md5\n{before}")
         rotate(database, PAIR, current, f"names only one of '{user}' and '{user}_clone' in line 1", administrator=superuser)
@@ -195,8 +200,10 @@ def pgbouncer(database: Database, superuser: Login, listed: Login) -> Iterator[i
     """Runs a PgBouncer whose auth_file has the passwords of `superuser` and `listed`. It looks up other users in the
     database.
     """
-    root, (port,) = unpacked("pgbouncer", "libc-ares2", "libevent-2.1-7"), free_ports(1)
-    users, settings = database.folder / "users.txt", database.folder / "pgbouncer.ini"
+    root = unpacked("pgbouncer", "libc-ares2", "libevent-2.1-7")
+    (port,) = free_ports(1)
+    users = database.folder / "users.txt"
+    settings = database.folder / "pgbouncer.ini"
     users.write_text("".join(f'"{login["username"]}" "{login["password"]}"\n' for login in (superuser, listed)))
     settings.write_text(
         f"[databases]\nshop = host=127.0.0.1 port={database.port}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\n"
@@ -218,9 +225,11 @@ def pgbouncer(database: Database, superuser: Login, listed: Login) -> Iterator[i
 
 @pytest.mark.real
 def test_a_pooler_with_its_own_passwords_does_not_lock_the_user_out(database: Database, superuser: Login) -> None:
-    listed, looked_up = database.new_user(), database.new_user()
+    listed = database.new_user()
+    looked_up = database.new_user()
     with pgbouncer(database, superuser, listed) as port:
-        listed, looked_up = listed.but(port=port, ssl=False), looked_up.but(port=port, ssl=False)
+        listed = listed.but(port=port, ssl=False)
+        looked_up = looked_up.but(port=port, ssl=False)
         output = ask(database, "check", "single", listed)
         assert output.startswith(CHECKED) and "a pooler answers" in output
         output = ask(database, "set", "single", listed, next_login(listed, "single"))

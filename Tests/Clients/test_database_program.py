@@ -53,7 +53,8 @@ def test_special_characters_in_names_and_passwords_are_escaped(database: Databas
 
 def test_previous_password_is_used_if_the_current_one_was_never_set(database: Database) -> None:
     previous = database.new_user()
-    current, pending = next_login(previous, "single"), next_login(previous, "single")
+    current = next_login(previous, "single")
+    pending = next_login(previous, "single")
     for useless in (None, "no object", database.new_user(), previous.but(host="localhost")):
         assert ask(database, "set", "single", current, pending, previous=useless).startswith("Login failed: AWSCURRENT")
     assert without_notes(ask(database, "set", "single", current, pending, previous=previous)) == SET
@@ -62,7 +63,8 @@ def test_previous_password_is_used_if_the_current_one_was_never_set(database: Da
 
 @BOTH_STRATEGIES
 def test_no_other_user_or_server_is_touched(database: Database, users: str) -> None:
-    current, other = database.new_user(), database.new_user()
+    current = database.new_user()
+    other = database.new_user()
     pending = next_login(current, users)
     for action in ("set", "test"):
         assert "another user" in ask(database, action, users, current, other)
@@ -72,7 +74,8 @@ def test_no_other_user_or_server_is_touched(database: Database, users: str) -> N
 
 
 def test_administrator_must_be_a_third_user_on_the_same_server(database: Database) -> None:
-    current, keeper = database.new_user(), database.administrator
+    current = database.new_user()
+    keeper = database.administrator
     pending = next_login(current, "alternating")
     with relay(database.port) as port:
         cases = [(None, "is missing"), (keeper.but(host=None), 'no "host"'), (keeper.but(port=port), "another host"), (pending, "one of the two")]
@@ -129,7 +132,8 @@ def test_logins_known_to_fail_are_not_attempted(database: Database) -> None:
     def failed_logins() -> int:
         return len(re.findall(rb"password authentication failed|Connect\s+Access denied", database.log.read_bytes()))
 
-    current, before = database.new_user(), failed_logins()
+    current = database.new_user()
+    before = failed_logins()
     for users in ("alternating", "alternating", "alternating", "single"):
         current = rotate(database, users, current)
     assert failed_logins() == before
@@ -171,7 +175,8 @@ def assert_long_names_and_trust_logins_are_refused(database: Database) -> None:
 def assert_partial_clone_is_completed(database: Database) -> None:
     current = database.login("local")
     pending = next_login(current, "alternating")
-    account, clone = "local@'127.0.0.%'", "local_clone@'127.0.0.%'"
+    account = "local@'127.0.0.%'"
+    clone = "local_clone@'127.0.0.%'"
     is_mariadb = database.engine == "mariadb"
     database.sql(
         f"CREATE USER {account} IDENTIFIED BY '{current['password']}' REQUIRE SSL WITH MAX_USER_CONNECTIONS 7", "CREATE ROLE clerk",

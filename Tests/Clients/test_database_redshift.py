@@ -74,7 +74,8 @@ def test_alternating_users_get_the_same_privileges_and_settings(database: Databa
     later = [
         'GRANT INSERT ON "s, 1".sales TO {}', 'REVOKE GRANT OPTION FOR SELECT ON "s, 1".sales FROM {}; ALTER GROUP readers DROP USER {}', "SELECT 1"]
     for change in later:
-        wanted, current = behaviour(current), rotate(database, PAIR, current, "are not copied")
+        wanted = behaviour(current)
+        current = rotate(database, PAIR, current, "are not copied")
         assert behaviour(current) == wanted and not database.has_logged(current)
         in_dev(database, change.replace("{}", '"' + current["username"].replace('"', '""') + '"'))
 
@@ -96,7 +97,8 @@ def test_execute_privilege_on_a_procedure_is_copied(database: Database, catalog:
 
 
 def test_engine_must_be_redshift_in_both_secrets_or_neither(database: Database) -> None:
-    current, keeper = new_user(database), database.administrator
+    current = new_user(database)
+    keeper = database.administrator
     assert_fails(database, PAIR, current, '"engine" must be redshift in both', administrator=keeper.but(engine="postgres"))
     assert_fails(database, PAIR, current.but(engine="postgres", dbname="shop"), '"engine" must be redshift in both')
     assert not database.sql(f"SELECT 1 FROM pg_user WHERE usename = '{current['username']}_clone'")

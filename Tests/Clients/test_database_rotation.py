@@ -30,7 +30,8 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("rotation", "runner")
 
-SINGLE, ALTERNATING = "single-user", "alternating-users"
+SINGLE = "single-user"
+ALTERNATING = "alternating-users"
 BOTH_STRATEGIES = pytest.mark.parametrize("users", [SINGLE, ALTERNATING])
 TEMPLATES = os.environ.get("CONCLAVE_ROTATION_TEMPLATES", "")
 NEEDS_TEMPLATES = pytest.mark.skipif(
@@ -62,7 +63,9 @@ class Secret:
     """A secret for a new database user, with its own rotation function."""
 
     def __init__(self, node: Node, database: Database, users: str, is_template: bool = False, port: int | None = None) -> None:
-        self.node, self.client, self.name = node, node.client(), new_name("db")
+        self.node = node
+        self.client = node.client()
+        self.name = new_name("db")
         port = port or database.port
         admin = self.client.create_secret(Name=new_name(), SecretString=json.dumps(database.administrator.but(port=port)))
         self.first = database.new_user().but(port=port, masterarn=admin["ARN"] if users == ALTERNATING else None, team={"pager": [40404, None]})
@@ -123,7 +126,8 @@ class Secret:
 @FUNCTIONS
 def test_new_password_works_and_old_ones_stop_working(conclave: Node, database: Database, users: str, is_template: bool) -> None:
     secret = Secret(conclave, database, users, is_template)
-    logins, valid = [secret.first], 1 if users == SINGLE else 2
+    logins = [secret.first]
+    valid = 1 if users == SINGLE else 2
     for turn in range(3):
         logins.append(secret.rotate())
         assert [login for login in logins if database.accepts(login)] == logins[-valid:]

@@ -26,10 +26,13 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("iam", "secretsmanager", "parameterstore")
 
-READ, ROTATE = "secretsmanager:GetSecretValue", "secretsmanager:RotateSecret"
-DECRYPT, WRITE = ("kms:Decrypt",), ("kms:GenerateDataKey", "kms:Decrypt")
+READ = "secretsmanager:GetSecretValue"
+ROTATE = "secretsmanager:RotateSecret"
+DECRYPT = ("kms:Decrypt",)
+WRITE = ("kms:GenerateDataKey", "kms:Decrypt")
 # Paths for `closed`. A rotation step can write only to its own secret, but can read whatever its role allows.
-STEP, ABROAD = ("step",), ("other account",)
+STEP = ("step",)
+ABROAD = ("other account",)
 
 
 def equals(key: str, value: str) -> dict:

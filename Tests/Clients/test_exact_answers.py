@@ -82,7 +82,8 @@ def test_retiring_an_unknown_grant_does_not_reveal_whether_the_key_exists(node, 
 
 @pytest.mark.parametrize("arn", ["arn::b:::something/test-role", f"arn:aws:::{ACCOUNT}:role/any", f"arn:aws:iam::{ACCOUNT}:"])
 def test_a_role_arn_with_an_empty_part_is_invalid(node, arn):
-    sts, members = as_somebody(node, user(node).credentials, "sts"), {**ROLE, "RoleArn": arn}
+    sts = as_somebody(node, user(node).credentials, "sts")
+    members = {**ROLE, "RoleArn": arn}
     assert error(sts.assume_role, **members) == ("ValidationError", f"{arn} is invalid")
     assert error(sts.assume_role_with_web_identity, WebIdentityToken="token", **members) == ("ValidationError", f"{arn} is invalid")
 

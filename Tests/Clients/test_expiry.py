@@ -24,7 +24,8 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("secrets")
 
-NOW, DAY = int(time.time()), 86_400
+NOW = int(time.time())
+DAY = 86_400
 LATER = NOW + 400 * DAY
 TAG = "conclave:expires"
 KEY = ec.generate_private_key(ec.SECP256R1())
@@ -89,7 +90,9 @@ def store(sm):
 
 
 def test_expiry_is_detected_in_certificates_and_tokens(node, store, issuer):
-    pem, token, beyond_2049 = certificate(LATER), issuer.token(exp=LATER + 1), 2_600_000_000
+    pem = certificate(LATER)
+    token = issuer.token(exp=LATER + 1)
+    beyond_2049 = 2_600_000_000
     dated = {
         "a certificate": (pem, LATER),
         "as bytes, with CR LF": (pem.replace("\n", "\r\n").encode(), LATER),
@@ -122,7 +125,8 @@ def test_expiry_follows_the_current_version(node, sm, store):
 
 
 def test_rotation_import_and_restore_record_the_expiry(node, sm, store, name, tmp_path):
-    arn, function = store("plain"), functions.register(node)
+    arn = store("plain")
+    function = functions.register(node)
     sm.rotate_secret(SecretId=arn, RotationLambdaARN=function)
     for _ in range(4):
         functions.Turn(node, function).work(certificate(LATER)).end()
@@ -142,7 +146,8 @@ def test_replicas_have_the_expiry_date(regions, node, sm, name):
     regions.replicated(name, certificate(LATER))
     assert expiry(regions.away, name) == LATER
 
-    other, primary = neighbour(node), sm.create_secret(Name=new_name(), SecretString=certificate(LATER + 1))["ARN"]
+    other = neighbour(node)
+    primary = sm.create_secret(Name=new_name(), SecretString=certificate(LATER + 1))["ARN"]
     key = other.kms.create_key(Policy=key_policy(let(other.arn, "kms:*")))["KeyMetadata"]["Arn"]
     replica = other.sm.create_secret(Name=name, KmsKeyId=key, CrossAccountPrimaryARN=primary)["ARN"]
     sm.associate_cross_account_replica(SecretId=primary, CrossAccountReplicaARN=replica)
@@ -167,7 +172,8 @@ def test_expiry_findings_are_raised_and_cleared(node, sm, store, issuer):
         store("plain", Tags=[{"Key": TAG, "Value": utc(NOW + 9 * DAY).strftime("%Y-%m-%d")}]),
         store(certificate(end)),
     ]
-    mistyped, expired = store("plain", Tags=[{"Key": TAG, "Value": "31.12.2030"}]), store(certificate(NOW - DAY))
+    mistyped = store("plain", Tags=[{"Key": TAG, "Value": "31.12.2030"}])
+    expired = store(certificate(NOW - DAY))
 
     assert findings.wait_for_finding(node, "secret-expired", expired, confidential=True)["severity"] == "warning"
     assert findings.wait_for_finding(node, "expiry-tag-invalid", mistyped, confidential=True)["severity"] == "advice"
@@ -204,7 +210,8 @@ def test_long_list_of_findings_is_counted_after_a_restart(regions, node, store):
 def test_expiry_is_compatible_with_the_previous_release(tmp_path):
     last = previous("--0.8")
     regions = Regions(tmp_path, away_binary=last)
-    new, old = regions.home, regions.away
+    new = regions.home
+    old = regions.away
 
     def restart(binary: str) -> None:
         old.stop()

@@ -25,8 +25,12 @@ class Scene:
     """One tagged resource of each kind, and two callers who share a managed policy."""
 
     def __init__(self, node):
-        self.node, self.iam, self.name = node, node.client(service="iam"), new_name("")
-        iam, kms, tags = self.iam, node.client(service="kms"), [{"Key": "team", "Value": "red"}]
+        self.node = node
+        self.iam = node.client(service="iam")
+        self.name = new_name("")
+        iam = self.iam
+        kms = node.client(service="kms")
+        tags = [{"Key": "team", "Value": "red"}]
         self.policy = iam.create_policy(PolicyName=self.name, PolicyDocument=policy(statement("Allow", "*")))["Policy"]["Arn"]
         ann = user(node)
         iam.attach_user_policy(UserName=ann.arn.split("/")[-1], PolicyArn=self.policy)
@@ -36,7 +40,8 @@ class Scene:
         session = as_somebody(node, ann.credentials, "sts").assume_role(RoleArn=self.role, RoleSessionName="session")
         self.callers = {ann.arn: ann.credentials, session["AssumedRoleUser"]["Arn"]: session["Credentials"]}
         self.bounded = iam.create_user(UserName=self.name, PermissionsBoundary=MANAGED, Tags=tags)["User"]["Arn"]
-        self.key, self.alias = make_key(node), f"alias/{self.name}"
+        self.key = make_key(node)
+        self.alias = f"alias/{self.name}"
         kms.create_alias(AliasName=self.alias, TargetKeyId=self.key)
         self.secret = node.client().create_secret(Name=self.name, SecretString="x", KmsKeyId=self.key, Tags=tags)["ARN"]
         node.client(service="ssm").put_parameter(Name=f"/{self.name}/one", Value="x", Type="SecureString", KeyId=self.alias, Tags=tags)
@@ -47,7 +52,8 @@ class Scene:
 
     def calls(self):
         """Returns (action, resource, members) for each call. No call changes state that a later one depends on."""
-        name, kms = self.name, f"arn:aws:kms:{self.node.region}:{ACCOUNT}:"
+        name = self.name
+        kms = f"arn:aws:kms:{self.node.region}:{ACCOUNT}:"
         parameter = f"/aws/reference/secretsmanager/{name}"
         roles = (self.role, self.role.replace("/apps", ""), self.role + "-gone")
         return [
@@ -82,7 +88,8 @@ class Scene:
                 self.clients[caller, service] = as_somebody(self.node, self.callers[caller], service)
             client = self.clients[caller, service]
             [method] = (method for method, name in client.meta.method_to_api_mapping.items() if name == operation)
-            real, answer = outcome(getattr(client, method), **members), explain(self.node, caller, action, resource)
+            real = outcome(getattr(client, method), **members)
+            answer = explain(self.node, caller, action, resource)
             if (real not in REFUSALS) != (answer["decision"] == "allowed"):
                 found.append(f"{action} on {resource}: {real}, but {answer['decision']}")
         return found

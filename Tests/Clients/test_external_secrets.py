@@ -45,7 +45,8 @@ class Store:
     """A SecretStore with `auth.jwt`. Each method replays one refresh and starts with a new session."""
 
     def __init__(self, node: Node, folder: Path) -> None:
-        self.node, self.provider = node, IdentityProvider(folder, "kubernetes.example.org")
+        self.node = node
+        self.provider = IdentityProvider(folder, "kubernetes.example.org")
         self.iam = node.client(service="iam")
         provider = self.iam.create_open_id_connect_provider(Url=self.provider.url, ClientIDList=["sts.amazonaws.com"])["OpenIDConnectProviderArn"]
         assert conclave("access", "provider-keys", provider, self.provider.key_set, "--data-dir", node.data).returncode == 0
@@ -80,7 +81,9 @@ class Store:
         """Like the operator, this ignores `Errors` in the response."""
         filters = [{"Key": key, "Values": [value]} for tag in tags.items() for key, value in zip(("tag-key", "tag-value"), tag)]
         filters += [{"Key": "name", "Values": [path]}] if path else []
-        sm, found, more = self.client(), {}, {}
+        sm = self.client()
+        found = {}
+        more = {}
         while True:
             page = sm.batch_get_secret_value(Filters=filters, **more)
             found |= {secret["Name"]: content(secret) for secret in page["SecretValues"]}
@@ -89,7 +92,8 @@ class Store:
             more = {"NextToken": page["NextToken"]}
 
     def push(self, name: str, value: str, *, as_string: bool = False, policy: str | None = None, regions: tuple = (), **tags: str) -> None:
-        sm, tags = self.client(), tags | MANAGED
+        sm = self.client()
+        tags = tags | MANAGED
         payload = {"SecretString": value} if as_string else {"SecretBinary": value.encode()}
         replicas = [{"Region": region, "KmsKeyId": DEFAULT_KEY} for region in regions]
         try:
@@ -101,7 +105,8 @@ class Store:
             if policy:
                 sm.put_resource_policy(SecretId=created["ARN"], ResourcePolicy=policy, BlockPublicPolicy=True)
             return
-        arn, present = found["ARN"], {tag["Key"]: tag["Value"] for tag in found["Tags"]}
+        arn = found["ARN"]
+        present = {tag["Key"]: tag["Value"] for tag in found["Tags"]}
         current = content(sm.get_secret_value(SecretId=name))
         if present.keys() - tags.keys():
             sm.untag_resource(SecretId=arn, TagKeys=sorted(present.keys() - tags.keys()))
@@ -142,7 +147,8 @@ def policy_for(store: Store, action: str) -> str:
 
 
 def test_refresh_without_changes_writes_nothing_to_the_log(store: Store) -> None:
-    admin, value = store.node.client(), new_value()
+    admin = store.node.client()
+    value = new_value()
     read, plain, guarded = names = "prod/quiet/db", "pushed/quiet/plain", "pushed/quiet/guarded"
     admin.create_secret(Name=read, SecretString=value)
 
@@ -171,7 +177,10 @@ def test_refresh_without_changes_writes_nothing_to_the_log(store: Store) -> None
 
 
 def test_an_external_secret_reads_versions_and_tags(store: Store) -> None:
-    admin, name, old, new = store.node.client(), new_name("prod/"), new_value(), new_value()
+    admin = store.node.client()
+    name = new_name("prod/")
+    old = new_value()
+    new = new_value()
     first = admin.create_secret(Name=name, SecretString=old, Tags=tag_list({"team": "shop"}))["VersionId"]
     admin.put_secret_value(SecretId=name, SecretString=new)
     assert [store.read(name, version).decode() for version in ("AWSCURRENT", "AWSPREVIOUS", f"uuid/{first}")] == [new, old, old]
@@ -179,7 +188,8 @@ def test_an_external_secret_reads_versions_and_tags(store: Store) -> None:
 
 
 def test_parameter_store_needs_the_documented_permissions(store: Store) -> None:
-    name, value = new_name("/prod/app/"), new_value()
+    name = new_name("/prod/app/")
+    value = new_value()
     store.node.client(service="ssm").put_parameter(Name=name, Value=value, Type="SecureString")
     ssm = as_somebody(store.node, store.session(), service="ssm")
     with pytest.raises(ssm.exceptions.ClientError, match="AccessDenied"):
@@ -192,7 +202,9 @@ def test_parameter_store_needs_the_documented_permissions(store: Store) -> None:
 
 def test_only_a_nonexistent_secret_is_reported_as_not_found(store: Store) -> None:
     """On ResourceNotFoundException, the operator may delete the Kubernetes Secret."""
-    admin, name, foreign = store.node.client(), new_name("prod/"), new_name("other/")
+    admin = store.node.client()
+    name = new_name("prod/")
+    foreign = new_name("other/")
     with refusal("ResourceNotFoundException"):
         store.read(name)
     for one in (name, foreign):
@@ -205,7 +217,9 @@ def test_only_a_nonexistent_secret_is_reported_as_not_found(store: Store) -> Non
 
 
 def test_find_reads_all_pages_and_omits_unreadable_secrets(store: Store) -> None:
-    admin, folder, team = store.node.client(), new_name("prod/") + "/", new_name("")
+    admin = store.node.client()
+    folder = new_name("prod/") + "/"
+    team = new_name("")
     values = {f"{folder}{number}": new_value().encode() for number in range(25)}
     for name, value in {**values, new_name("other/"): b"not for this role"}.items():
         admin.create_secret(Name=name, SecretBinary=value, Tags=tag_list({"team": team}))
@@ -213,7 +227,10 @@ def test_find_reads_all_pages_and_omits_unreadable_secrets(store: Store) -> None
 
 
 def test_push_secret_creates_updates_and_deletes(store: Store) -> None:
-    admin, binary, text, value = store.node.client(), new_name("pushed/"), new_name("pushed/"), new_value()
+    admin = store.node.client()
+    binary = new_name("pushed/")
+    text = new_name("pushed/")
+    value = new_value()
     store.push(binary, value, team="shop", tier="1")
     store.push(text, value, as_string=True, policy=policy_for(store, "DescribeSecret"))
     assert admin.get_secret_value(SecretId=binary)["SecretBinary"].decode() == admin.get_secret_value(SecretId=text)["SecretString"] == value
@@ -237,7 +254,8 @@ def test_push_secret_creates_updates_and_deletes(store: Store) -> None:
 
 
 def test_store_can_assume_a_second_role_with_session_tags(store: Store) -> None:
-    name, value = new_name("teams/shop/"), new_value()
+    name = new_name("teams/shop/")
+    value = new_value()
     store.node.client().create_secret(Name=name, SecretString=value)
     trust = document(["sts:AssumeRole", "sts:TagSession"], Principal={"AWS": store.role})
     role = store.iam.create_role(RoleName="teams", AssumeRolePolicyDocument=trust)["Role"]["Arn"]
@@ -263,7 +281,10 @@ def test_token_with_extra_audiences_is_rejected(store: Store) -> None:
 def test_push_secret_creates_and_removes_a_replica(tmp_path: Path) -> None:
     regions = Regions(tmp_path)
     try:
-        store, first, second, value = Store(regions.home, tmp_path), "pushed/first", "pushed/second", new_value()
+        store = Store(regions.home, tmp_path)
+        first = "pushed/first"
+        second = "pushed/second"
+        value = new_value()
         store.allow("ReplicateSecretToRegions", "RemoveRegionsFromReplication")
         store.push(first, value, regions=(AWAY,))
         store.push(second, value)

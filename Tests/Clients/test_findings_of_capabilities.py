@@ -33,14 +33,17 @@ PROVIDER = {
 # A node with open roles, a rotation without a runner, a lost seal key and a missing snapshot directory.
 class FaultyNode:
     def __init__(self, directory: Path) -> None:
-        self.snapshots, self.away, self.key = directory / "snapshots", directory / "unmounted", directory / "outside.key"
+        self.snapshots = directory / "snapshots"
+        self.away = directory / "unmounted"
+        self.key = directory / "outside.key"
         self.snapshots.mkdir()
         self.node = Node(directory / "node", options=[*WATCHED, "--short-schedules", "true", "--snapshot-directory", str(self.snapshots)])
 
     def begin(self) -> None:
         node = self.node
         node.init()
-        client, iam = node.start().client(), node.client(service="iam")
+        client = node.start().client()
+        iam = node.client(service="iam")
         wait_for(lambda: shown(node, "backup-unscheduled"), SECONDS, "the first findings")
         self.fresh = status(node)["findings"]
 
@@ -76,7 +79,8 @@ def test_new_node_has_only_advice_findings_which_clear_when_followed(troubled: F
 
 
 def test_roles_that_trust_everyone_raise_findings(troubled: FaultyNode) -> None:
-    node, (accounts, subjects) = troubled.node, troubled.roles
+    node = troubled.node
+    (accounts, subjects) = troubled.roles
     assert "Every account" in wait_for_finding(node, "role-open", accounts)["text"]
     finding = wait_for_finding(node, "role-open", subjects)
     assert "id.example.org:sub" in finding["text"] and "update-assume-role-policy --role-name subjects " in finding["advice"]

@@ -25,7 +25,8 @@ def foreign(request, node):
 
 
 def test_other_sdks_can_write_and_read(node, foreign):
-    name, value = new_name(), new_value()
+    name = new_name()
+    value = new_value()
     created = ask(node, foreign("CreateSecret", {"Name": name, "SecretString": value, "ClientRequestToken": new_token()}))
     assert created.status == 200, created.body
     assert ask(node, foreign("GetSecretValue", {"SecretId": name})).json["SecretString"] == value

@@ -59,7 +59,8 @@ def test_settings_stay_until_they_are_changed_or_removed(node, functions):
 
 
 def test_empty_security_settings_and_image_and_version_settings_are_accepted(node, functions):
-    code, image = {"ZipFile": zipped({"a.py": ""}), "SourceKMSKeyArn": ""}, {"EntryPoint": ["a"], "Command": ["b"], "WorkingDirectory": "/c"}
+    code = {"ZipFile": zipped({"a.py": ""}), "SourceKMSKeyArn": ""}
+    image = {"EntryPoint": ["a"], "Command": ["b"], "WorkingDirectory": "/c"}
     arn = functions.create_function(
         FunctionName=new_name("f"), Role=make_role(node), Runtime="python3.12", Handler="a.b", Code=code, CodeSigningConfigArn="",
         PackageType="Image", ImageConfig=image, PublishTo="LATEST_PUBLISHED")["FunctionArn"]
@@ -117,14 +118,17 @@ def test_key_policy_can_restrict_the_key_to_lambda(node):
         "kms:ViaService": f"lambda.{node.region}.amazonaws.com",
         "kms:EncryptionContext:aws:lambda:FunctionArn": f"arn:aws:lambda:{node.region}:{ACCOUNT}:function:{name}"}
     key = make_key(node, {"Effect": "Allow", "Principal": "*", "Action": "kms:*crypt", "Resource": "*", "Condition": {"StringEquals": condition}})
-    functions, change = user_clients(node, "lambda:*")("lambda"), {"KMSKeyArn": key, "Environment": {"Variables": VARIABLES}}
+    functions = user_clients(node, "lambda:*")("lambda")
+    change = {"KMSKeyArn": key, "Environment": {"Variables": VARIABLES}}
     assert functions.update_function_configuration(FunctionName=register(node, FunctionName=name), **change)["Environment"] == change["Environment"]
     with refusal("AccessDeniedException", status=403):
         functions.update_function_configuration(FunctionName=register(node), **change)
 
 
 def test_a_function_gets_its_variables_unless_its_key_is_disabled_or_denied(node, functions):
-    kms, key, role = node.client(service="kms"), make_key(node), make_role(node)
+    kms = node.client(service="kms")
+    key = make_key(node)
+    role = make_role(node)
     arn = register(node, variables=VARIABLES, KMSKeyArn=key, Role=role)
     kms.rotate_key_on_demand(KeyId=key)
     functions.invoke(FunctionName=arn, InvocationType="Event")
@@ -147,7 +151,8 @@ def test_a_function_gets_its_variables_unless_its_key_is_disabled_or_denied(node
 
 def test_each_key_use_is_audited_under_the_key(make_node):
     node = make_node(options=AUDITED).start()
-    functions, key = node.client(service="lambda"), make_key(node)
+    functions = node.client(service="lambda")
+    key = make_key(node)
     arn = register(node, variables=VARIABLES, KMSKeyArn=key)
     user_clients(node, "lambda:*")("lambda").get_function(FunctionName=arn)
     functions.invoke(FunctionName=arn, InvocationType="Event")

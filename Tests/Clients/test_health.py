@@ -39,7 +39,9 @@ def restart(cluster: Cluster, node, environment: dict) -> None:
 
 def test_leader_with_a_hung_state_store_is_unhealthy_and_steps_down(cluster, tmp_path):
     _, (node, other) = cluster.leader_and_others()
-    number, trigger, name = cluster.number(node), tmp_path / "trigger", new_name()
+    number = cluster.number(node)
+    trigger = tmp_path / "trigger"
+    name = new_name()
     restart(cluster, node, failing_syncs("state/data.mdb", trigger, seconds=600))
     wait_for(lambda: leads_when_asked(cluster, node, number), START_SECONDS, "the node to lead")
     assert is_healthy(node)
@@ -64,7 +66,8 @@ def test_leader_with_a_hung_state_store_is_unhealthy_and_steps_down(cluster, tmp
 @LONG
 def test_slow_disk_raises_a_finding(cluster, tmp_path):
     leader, (node, _) = cluster.leader_and_others()
-    number, trigger = cluster.number(node), tmp_path / "trigger"
+    number = cluster.number(node)
+    trigger = tmp_path / "trigger"
     restart(cluster, node, failing_syncs(".wal", trigger, seconds=3))
     trigger.touch()
 
@@ -102,7 +105,8 @@ def lose_a_committed_write(cluster: Cluster, name: str) -> tuple:
 
 
 def test_node_with_a_committed_write_the_others_lost_stays_out_and_keeps_it(cluster, tmp_path):
-    name, snapshot = new_name(), tmp_path / "kept"
+    name = new_name()
+    snapshot = tmp_path / "kept"
     first, number = lose_a_committed_write(cluster, name)
     second = cluster.nodes[1]
     finding = wait_for_finding(second, "log-conflict", f"node {number}")

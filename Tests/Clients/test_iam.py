@@ -130,9 +130,11 @@ def test_permissions_can_depend_on_request_conditions(node: Node, iam: Any, user
 
 def test_renaming_needs_permission_on_the_new_name(node: Node, iam: Any, user: str, key: dict, new: Iterator[str]) -> None:
     """Otherwise a caller could move a user out of reach, or give it a name that other policies refer to."""
-    start, path = f"arn:aws:iam::{ACCOUNT}:", f"/{next(new)}/"
+    start = f"arn:aws:iam::{ACCOUNT}:"
+    path = f"/{next(new)}/"
     iam.put_user_policy(UserName=user, PolicyName="team", PolicyDocument=allow("iam:Update*", [f"{start}user{path}*", f"{start}group{path}*"]))
-    own, name = client(node, "iam", key), next(new)
+    own = client(node, "iam", key)
+    name = next(new)
     iam.create_user(UserName=name, Path=path)
     iam.create_group(GroupName=name, Path=path)
     for update, member in ((own.update_user, "UserName"), (own.update_group, "GroupName")):
@@ -144,7 +146,8 @@ def test_renaming_needs_permission_on_the_new_name(node: Node, iam: Any, user: s
 
 
 def test_adding_a_role_to_an_instance_profile_needs_pass_role(node: Node, iam: Any, user: str, key: dict, new: Iterator[str]) -> None:
-    role, profile = next(new), next(new)
+    role = next(new)
+    profile = next(new)
     arn = iam.create_role(RoleName=role, AssumeRolePolicyDocument=json.dumps(TRUST))["Role"]["Arn"]
     iam.create_instance_profile(InstanceProfileName=profile)
     iam.put_user_policy(UserName=user, PolicyName="add", PolicyDocument=allow("iam:AddRoleToInstanceProfile"))
@@ -158,7 +161,8 @@ def test_adding_a_role_to_an_instance_profile_needs_pass_role(node: Node, iam: A
 
 def test_last_use_of_keys_and_roles_is_recorded(own_node: Node, new: Iterator[str]) -> None:
     """The last use is stored about a second after the first use, and once a minute from then on."""
-    iam, name = client(own_node, "iam"), next(new)
+    iam = client(own_node, "iam")
+    name = next(new)
     user = iam.create_user(UserName=name)["User"]["Arn"]
     trust = {"Version": "2012-10-17", "Statement": {"Effect": "Allow", "Principal": {"AWS": user}, "Action": "sts:AssumeRole"}}
     role = iam.create_role(RoleName=name, AssumeRolePolicyDocument=json.dumps(trust))["Role"]["Arn"]
@@ -228,7 +232,8 @@ def test_paginators_and_waiters(iam: Any, new: Iterator[str]) -> None:
 
 def test_terraform_user_lifecycle(iam: Any, new: Iterator[str]) -> None:
     """Replays the calls of `aws_iam_user` with `force_destroy`."""
-    name, other = next(new), next(new)
+    name = next(new)
+    other = next(new)
     iam.create_user(UserName=name, Path="/", Tags=[{"Key": "Team", "Value": "core"}])
     iam.update_user(UserName=name, NewUserName=other, NewPath="/x/")
     iam.tag_user(UserName=other, Tags=[{"Key": "team", "Value": "other"}])
@@ -275,7 +280,8 @@ def test_oidc_provider_instance_profile_and_account_alias(iam: Any, new: Iterato
     # AWS sends no message with this error.
     assert refusal(iam.create_open_id_connect_provider, Url=f"http://{host}") == ("InvalidInput", None)
 
-    role, profile = next(new), next(new)
+    role = next(new)
+    profile = next(new)
     iam.create_role(RoleName=role, AssumeRolePolicyDocument=json.dumps(TRUST))
     iam.create_instance_profile(InstanceProfileName=profile)
     iam.add_role_to_instance_profile(InstanceProfileName=profile, RoleName=role)

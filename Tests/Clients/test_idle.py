@@ -47,7 +47,8 @@ def test_histogram_has_finite_buckets_only_after_the_first_call(make_node):
     samples = metrics(node)
 
     def series(operation: str) -> dict[str, float]:
-        prefix, labels = "conclave_request_duration_seconds_", f'service="secretsmanager",operation="{operation}"'
+        prefix = "conclave_request_duration_seconds_"
+        labels = f'service="secretsmanager",operation="{operation}"'
         return {name.removeprefix(prefix).replace(labels, ""): value for name, value in samples.items() if name.startswith(prefix) and labels in name}
 
     assert series("DeleteSecret") == {"count{}": 0, "sum{}": 0, 'bucket{,le="+Inf"}': 0}

@@ -31,7 +31,9 @@ def values(node: Node) -> dict[str, str]:
 
 
 def test_import_from_an_env_file(own_node: Node, tmp_path: Path) -> None:
-    file, password, key = tmp_path / ".env", new_value(), new_value("\nsecond line")
+    file = tmp_path / ".env"
+    password = new_value()
+    key = new_value("\nsecond line")
     text = f"# of the app\r\nexport DB_PASSWORD={password}\r\nKEY='{key}'\r\nEMPTY=\r\n{MARKER} is lost\r\n"
     file.write_bytes(text.encode("utf-16"))
     refused = {"p/EMPTY": "refused is empty", "line 6": "refused is not NAME=VALUE"}
@@ -52,7 +54,8 @@ def test_import_from_an_env_file(own_node: Node, tmp_path: Path) -> None:
 
 
 def test_import_from_a_json_file(own_node: Node, tmp_path: Path) -> None:
-    file, value = tmp_path / "secrets.json", new_value()
+    file = tmp_path / "secrets.json"
+    value = new_value()
     file.write_text(json.dumps({"a": value, "b": {"user": value}, "c d": value, "e": value * 2_000, "gone": value}))
     client = own_node.client()
     client.create_secret(Name="a")
@@ -80,7 +83,8 @@ def test_import_from_a_json_file(own_node: Node, tmp_path: Path) -> None:
 def test_import_from_another_cluster_through_the_aws_api(own_node: Node, make_node: Callable[..., Node], tmp_path: Path) -> None:
     """Covers all of a secret's versions and metadata, and resuming an interrupted import."""
     source = make_node().start()
-    there, here = source.client(), own_node.client()
+    there = source.client()
+    here = own_node.client()
     there.create_secret(Name="db", SecretString=new_value(), Description="the database", Tags=[{"Key": "team", "Value": "a"}])
     for _ in range(2):
         there.put_secret_value(SecretId="db", SecretString=new_value())
@@ -102,7 +106,8 @@ def test_import_from_another_cluster_through_the_aws_api(own_node: Node, make_no
         return secrets
 
     def has_same_metadata() -> bool:
-        old, new = there.describe_secret(SecretId="db"), here.describe_secret(SecretId="db")
+        old = there.describe_secret(SecretId="db")
+        new = here.describe_secret(SecretId="db")
         return all(old[member] == new[member] for member in ("VersionIdsToStages", "Description", "Tags"))
 
     assert set(import_all().values()) == {"created"}

@@ -19,7 +19,8 @@ READ = ["DescribeSecret", "GetSecretValue"]
 
 def user(node: Node, *actions: str, denied: dict | None = None) -> dict[str, str]:
     """Returns the environment of a new user who is allowed `actions`. `denied` adds a Deny statement."""
-    iam, name = node.client(service="iam"), new_name("importer-")
+    iam = node.client(service="iam")
+    name = new_name("importer-")
     iam.create_user(UserName=name)
     iam.put_user_policy(UserName=name, PolicyName="import", PolicyDocument=document([f"secretsmanager:{action}" for action in actions], Resource="*"))
     if denied:
@@ -72,7 +73,8 @@ def test_dry_run_predicts_permission_and_limit_errors_for_a_file(own_node: Node,
 @LONG
 def test_dry_run_predicts_permissions_for_tags_labels_and_history(own_node: Node, make_node: Callable[..., Node], tmp_path: Path) -> None:
     source = make_node().start()
-    there, here = source.client(), own_node.client()
+    there = source.client()
+    here = own_node.client()
     there.create_secret(Name="tagged", SecretString="x", Tags=[{"Key": "team", "Value": "a"}])
     there.create_secret(Name="labelled")
     there.put_secret_value(SecretId="labelled", SecretString="x", VersionStages=["AWSCURRENT", "LIVE"])
@@ -123,7 +125,8 @@ def test_importing_history_needs_one_free_label(own_node: Node, make_node: Calla
 
 def test_tag_based_deny_leaves_no_secret_without_a_value(own_node: Node, make_node: Callable[..., Node], tmp_path: Path) -> None:
     source = make_node().start()
-    there, here = source.client(), own_node.client()
+    there = source.client()
+    here = own_node.client()
     there.create_secret(Name="db", Tags=[{"Key": "env", "Value": "prod"}])
     there.put_secret_value(SecretId="db", SecretString="x", VersionStages=["AWSCURRENT", "LIVE"])
     command, keys = from_aws(source, tmp_path)

@@ -83,7 +83,8 @@ def saved(folder: Path, texts: list[str]) -> list[Path]:
 
 
 def imported(node: Node, files: list[Path], dialect: str | None = None) -> list[ImportResult]:
-    client, environment = node.client(), {**node.client_environment(), **OUTSIDE}
+    client = node.client()
+    environment = {**node.client_environment(), **OUTSIDE}
 
     def one(file: Path) -> ImportResult:
         prefix = new_name() + "/"

@@ -94,7 +94,8 @@ def test_history_labels_and_tags_are_imported_from_moto(node, ssm, tmp_path):
 
 
 def test_second_run_imports_new_versions_and_labels(ssm, source):
-    name, there = f"{new_path()}/a", source.ssm
+    name = f"{new_path()}/a"
+    there = source.ssm
     policies = json.dumps([parameter_policy("Expiration", Timestamp="2099-01-01T00:00:00Z")])
     put(there, name, Value="1", DataType="integer", AllowedPattern="[0-9]", Description="d", Tier="Advanced", Policies=policies)
     there.label_parameter_version(Name=name, Labels=["live"])
@@ -118,8 +119,10 @@ def test_string_list_is_imported_with_its_item_pattern(ssm, source):
 
 
 def test_parameter_with_its_own_history_is_kept_unless_overwritten(ssm, source):
-    path, there = new_path(), source.ssm
-    old, new = put(there, f"{path}/other"), put(there, f"{path}/other")
+    path = new_path()
+    there = source.ssm
+    old = put(there, f"{path}/other")
+    new = put(there, f"{path}/other")
     there.label_parameter_version(Name=f"{path}/other", ParameterVersion=1, Labels=["old"])
     own = put(ssm, f"{path}/other")
     put(there, f"{path}/same")

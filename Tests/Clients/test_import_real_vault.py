@@ -27,7 +27,9 @@ class Server:
 
     def __init__(self, folder: Path, root: Path, stack: ExitStack) -> None:
         folder.mkdir()
-        self.root, self.port, cluster = root, free_port(), f"127.0.0.1:{free_port()}"
+        self.root = root
+        self.port = free_port()
+        cluster = f"127.0.0.1:{free_port()}"
         self.url = f"https://127.0.0.1:{self.port}"
         certificate = certify(folder, "vault", root, hosts=["127.0.0.1"])
         listener = {

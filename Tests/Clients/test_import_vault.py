@@ -229,7 +229,8 @@ def test_any_certificate_in_a_long_chain_can_be_the_trust_anchor(importer: Impor
 
 def test_p521_server_key_works_with_tls_12(importer: Importer, root: Path, tmp_path: Path) -> None:
     with serving(certify(tmp_path, "leaf", root, hosts=["127.0.0.1"], curve="P-521")) as server:
-        server.secrets, server.context.maximum_version = {"top": [VALUE]}, ssl.TLSVersion.TLSv1_2
+        server.secrets = {"top": [VALUE]}
+        server.context.maximum_version = ssl.TLSVersion.TLSv1_2
         assert importer(VAULT_ADDR=server.url).outcome == (0, {"top": "created"})
 
 

@@ -112,7 +112,8 @@ def test_ciphertext_identifies_its_key_and_is_bound_to_its_context(node, kms, ke
 
 def test_data_keys_and_random_bytes(kms, key):
     for length, spec in [(32, {"KeySpec": "AES_256"}), (16, {"KeySpec": "AES_128"}), (1024, {"NumberOfBytes": 1024})]:
-        shown, hidden = kms.generate_data_key(KeyId=key, **spec), kms.generate_data_key_without_plaintext(KeyId=key, **spec)
+        shown = kms.generate_data_key(KeyId=key, **spec)
+        hidden = kms.generate_data_key_without_plaintext(KeyId=key, **spec)
         first, second = (kms.decrypt(CiphertextBlob=made["CiphertextBlob"])["Plaintext"] for made in (shown, hidden))
         assert shown["Plaintext"] == first != second
         assert len(first) == len(second) == len(kms.generate_random(NumberOfBytes=length)["Plaintext"]) == length
@@ -152,7 +153,8 @@ def test_each_rotation_adds_new_material_and_keeps_the_old(kms, key):
 
 
 def test_alias_lifecycle(node, kms, key):
-    alias, second = new_name("alias/"), make_key(node)
+    alias = new_name("alias/")
+    second = make_key(node)
     kms.create_alias(AliasName=alias, TargetKeyId=key)
     with refusal("AlreadyExistsException", f"An alias with the name {HERE}:{alias} already exists"):
         kms.create_alias(AliasName=alias, TargetKeyId=second)
@@ -190,7 +192,8 @@ def test_a_managed_key_is_listed_and_read_only(kms, key, alias):
 
 
 def test_a_denied_decrypt_names_the_key_only_in_its_own_account(node, kms):
-    ann, bob = user(node), user(node, "kms:*")
+    ann = user(node)
+    bob = user(node, "kms:*")
     key = make_key(node, let(bob.arn, "kms:Decrypt", Effect="Deny"))
     blob = kms.encrypt(KeyId=key, Plaintext=b"x")["CiphertextBlob"]
     for caller, reason in [
@@ -203,7 +206,8 @@ def test_a_denied_decrypt_names_the_key_only_in_its_own_account(node, kms):
 
 
 def test_key_policy_takes_precedence(node, kms, key):
-    admin, ann = user(node, "kms:*"), user(node)
+    admin = user(node, "kms:*")
+    ann = user(node)
     assert json.loads(admin.kms.get_key_policy(KeyId=key)["Policy"])["Id"] == "key-default-1"
     assert kms.list_key_policies(KeyId=key)["PolicyNames"] == ["default"]
     reason = "because no identity-based policy allows the kms:DescribeKey action"
@@ -222,7 +226,8 @@ def test_key_policy_takes_precedence(node, kms, key):
 
 
 def test_each_operation_needs_its_own_permission(node, kms, key):
-    admin, alias = user(node, "kms:*"), new_name("alias/")
+    admin = user(node, "kms:*")
+    alias = new_name("alias/")
     kms.create_alias(AliasName=alias, TargetKeyId=key)
     given = {
         "KeyId": key, "TargetKeyId": key, "DestinationKeyId": key, "AliasName": alias, "Description": "", "Plaintext": b"x", "NumberOfBytes": 1,
@@ -245,7 +250,8 @@ def test_each_operation_needs_its_own_permission(node, kms, key):
 
 
 def test_key_policy_condition_keys(node, kms, key):
-    ann, alias = user(node), new_name("alias/")
+    ann = user(node)
+    alias = new_name("alias/")
     kms.create_alias(AliasName=alias, TargetKeyId=key)
     kms.tag_resource(KeyId=key, Tags=[{"TagKey": "Team", "TagValue": "red"}])
     facts = {
@@ -277,7 +283,9 @@ def test_cross_account_use_needs_both_accounts_and_excludes_management(node, kms
 
 
 def test_grant_constraints_delegation_and_revocation(node, kms, key):
-    ann, bob, context = user(node), user(node), {"app": "shop"}
+    ann = user(node)
+    bob = user(node)
+    context = {"app": "shop"}
     request = {
         "KeyId": key, "GranteePrincipal": ann.arn, "RetiringPrincipal": bob.arn, "Operations": ["CreateGrant", "Encrypt"], "Name": "one",
         "Constraints": {"EncryptionContextSubset": context},

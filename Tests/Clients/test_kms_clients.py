@@ -52,7 +52,9 @@ def test_encryption_sdk_encrypts_and_decrypts(node, environment, monkeypatch, va
     def keys(*arns):
         return aws_encryption_sdk.StrictAwsKmsMasterKeyProvider(key_ids=arns, botocore_session=botocore.session.Session())
 
-    first, second, sdk = make_key(node), make_key(node), aws_encryption_sdk.EncryptionSDKClient()
+    first = make_key(node)
+    second = make_key(node)
+    sdk = aws_encryption_sdk.EncryptionSDKClient()
     message, _ = sdk.encrypt(source=value, key_provider=keys(first, second), encryption_context={"app": "shop"})
     assert {sdk.decrypt(source=message, key_provider=keys(key))[0] for key in (first, second)} == {value.encode()}
     node.client(service="kms").disable_key(KeyId=first)
@@ -71,7 +73,8 @@ def test_sops_encrypts_and_decrypts(node, run, tmp_path, value):
 @pytest.mark.timeout(600)
 @LONG
 def test_terraform_creates_and_destroys_a_key(node, sm, tmp_path, name):
-    terraform, kms = terraform_for(node, "kms.tf", tmp_path), node.client(service="kms")
+    terraform = terraform_for(node, "kms.tf", tmp_path)
+    kms = node.client(service="kms")
     terraform("init")
     terraform("apply", "-auto-approve", name=name)
     key = kms.describe_key(KeyId=f"alias/{name}")["KeyMetadata"]["Arn"]

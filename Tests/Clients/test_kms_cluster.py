@@ -37,7 +37,9 @@ def read_once(sm, name, value, key):
 
 def test_revoking_key_access_takes_effect_on_every_node_at_once(cluster, name, value):
     first = cluster.nodes[0]
-    kms, key, ann = first.client(service="kms"), make_key(first), user(first, "secretsmanager:*")
+    kms = first.client(service="kms")
+    key = make_key(first)
+    ann = user(first, "secretsmanager:*")
     read_once(first.client(), name, value, key)
     clients = [as_somebody(node, ann.credentials) for node in cluster.nodes]
 
@@ -70,7 +72,8 @@ class Readers:
     """Concurrent readers. Each response is counted under the phase in which its call began."""
 
     def __init__(self, name, value):
-        self.name, self.value = name, value
+        self.name = name
+        self.value = value
         self.is_over = threading.Event()
         self.phase = []
 
@@ -98,7 +101,9 @@ class Readers:
 @LONG
 def test_key_changes_apply_under_load_and_across_a_leader_failure(cluster, name, value):
     leader, others = cluster.leader_and_others()
-    kms, sm, key = others[0].client(service="kms"), others[1].client(), make_key(cluster)
+    kms = others[0].client(service="kms")
+    sm = others[1].client()
+    key = make_key(cluster)
     read_once(sm, name, value, key)
     written = {"SecretId": sm.create_secret(Name=new_name(), KmsKeyId=key)["Name"], "SecretString": value}
     readers = Readers(name, value)

@@ -67,7 +67,8 @@ def test_disabled_key_blocks_all_access_to_the_value(node, sm, kms, key, name, v
             sm.get_secret_value(SecretId=one)
         assert {outcome(call, SecretId=one, SecretString="x") for call in (sm.put_secret_value, sm.update_secret)} == {"EncryptionFailure"}
         assert sm.batch_get_secret_value(SecretIdList=[one])["Errors"][0]["ErrorCode"] == "DecryptionFailure"
-        ssm, parameter = node.client(service="ssm"), {"Name": f"/aws/reference/secretsmanager/{one}", "WithDecryption": True}
+        ssm = node.client(service="ssm")
+        parameter = {"Name": f"/aws/reference/secretsmanager/{one}", "WithDecryption": True}
         assert outcome(ssm.get_parameter, **parameter) == "DecryptionFailure"
         assert (sm.describe_secret(SecretId=one)["KmsKeyId"], keys_of(sm, one)) == (given, [key])
         kms.enable_key(KeyId=key)
@@ -75,7 +76,9 @@ def test_disabled_key_blocks_all_access_to_the_value(node, sm, kms, key, name, v
 
 
 def test_unusable_keys_are_rejected_for_a_secret(node, sm, kms, key, secret, name):
-    disabled, pending, other = make_key(node), make_key(node), neighbour(node)
+    disabled = make_key(node)
+    pending = make_key(node)
+    other = neighbour(node)
     kms.disable_key(KeyId=disabled)
     kms.schedule_key_deletion(KeyId=pending)
     foreign = other.kms.create_key()["KeyMetadata"]["Arn"]
@@ -97,7 +100,8 @@ def test_unusable_keys_are_rejected_for_a_secret(node, sm, kms, key, secret, nam
 
 
 def test_caller_needs_key_permissions_via_secrets_manager(node, sm, name, value):
-    ann, arn = user(node, "secretsmanager:*"), sm.create_secret(Name=name, SecretString=value)["ARN"]
+    ann = user(node, "secretsmanager:*")
+    arn = sm.create_secret(Name=name, SecretString=value)["ARN"]
     wanted = {"kms:ViaService": f"secretsmanager.{REGION}.amazonaws.com", "kms:EncryptionContext:SecretARN": arn}
     key = make_key(node, let(ann.arn, "kms:Decrypt", "kms:Encrypt", Condition={"StringEquals": wanted}))
     sm.update_secret(SecretId=name, KmsKeyId=key)
@@ -113,7 +117,8 @@ def test_caller_needs_key_permissions_via_secrets_manager(node, sm, name, value)
 
 
 def test_changing_the_key_reencrypts_versions_with_aws_labels(node, sm, kms, key, secret, name, value):
-    large, second = value.ljust(65536), make_key(node)
+    large = value.ljust(65536)
+    second = make_key(node)
     for label in ("AWSCURRENT", "AWSCURRENT", "AWSPENDING", "MINE"):
         sm.put_secret_value(SecretId=name, SecretString=large, VersionStages=[label])
     sm.update_secret(SecretId=name, KmsKeyId=second)
@@ -131,7 +136,8 @@ def test_changing_the_key_reencrypts_versions_with_aws_labels(node, sm, kms, key
 
 
 def test_each_write_follows_the_alias(node, sm, kms, key, name, value):
-    alias, second = new_name("alias/"), make_key(node)
+    alias = new_name("alias/")
+    second = make_key(node)
     kms.create_alias(AliasName=alias, TargetKeyId=key)
     sm.create_secret(Name=name, SecretString=value, KmsKeyId=alias)
     kms.update_alias(AliasName=alias, TargetKeyId=second)
@@ -142,10 +148,13 @@ def test_each_write_follows_the_alias(node, sm, kms, key, name, value):
 
 
 def test_alternative_key_identifiers_do_not_bypass_a_deny(node, sm, kms, secret, name):
-    alias, other, ann = new_name("alias/"), neighbour(node), user(node, "secretsmanager:*", "kms:*")
+    alias = new_name("alias/")
+    other = neighbour(node)
+    ann = user(node, "secretsmanager:*", "kms:*")
     barred, free = (make_key(node, let(other.arn, "kms:*")) for _ in range(2))
     kms.create_alias(AliasName=alias, TargetKeyId=barred)
-    arn_prefix, default = barred.split("key/")[0], kms.describe_key(KeyId="alias/aws/secretsmanager")["KeyMetadata"]["Arn"]
+    arn_prefix = barred.split("key/")[0]
+    default = kms.describe_key(KeyId="alias/aws/secretsmanager")["KeyMetadata"]["Arn"]
     condition = {"ArnEquals": {"secretsmanager:KmsKeyArn": [barred, arn_prefix + "alias/aws/secretsmanager"]}}
     denial = let("*", "secretsmanager:UpdateSecret", Effect="Deny", Condition=condition)
     sm.put_resource_policy(SecretId=name, ResourcePolicy=policy(let(other.arn, "secretsmanager:*"), denial))
@@ -156,7 +165,8 @@ def test_alternative_key_identifiers_do_not_bypass_a_deny(node, sm, kms, secret,
 
 
 def test_versions_are_reencrypted_for_a_caller_allowed_only_by_alias(node, sm, kms, name, value):
-    alias, ann = new_name("alias/"), user(node, "secretsmanager:*")
+    alias = new_name("alias/")
+    ann = user(node, "secretsmanager:*")
     key = make_key(node, let(ann.arn, "kms:*", Condition={"StringEquals": {"kms:RequestAlias": alias}}))
     kms.create_alias(AliasName=alias, TargetKeyId=key)
     sm.create_secret(Name=name, SecretString=value)
@@ -177,7 +187,9 @@ def test_retry_under_another_key_cannot_confirm_a_guessed_value(sm, kms, key, se
 
 
 def test_key_permissions_are_checked_on_every_write(node, sm, kms, key, secret, name):
-    ann, bob, other = user(node, "secretsmanager:*"), user(node, "secretsmanager:*"), sm.create_secret(Name=new_name(), KmsKeyId=key)["Name"]
+    ann = user(node, "secretsmanager:*")
+    bob = user(node, "secretsmanager:*")
+    other = sm.create_secret(Name=new_name(), KmsKeyId=key)["Name"]
 
     def writes(*statements):
         kms.put_key_policy(KeyId=key, Policy=key_policy(*statements))
@@ -192,10 +204,13 @@ def test_key_permissions_are_checked_on_every_write(node, sm, kms, key, secret, 
 
 
 def test_secret_key_and_caller_in_three_different_accounts(node, sm, name, value):
-    key_owner, home = neighbour(node), neighbour(node)
+    key_owner = neighbour(node)
+    home = neighbour(node)
     key = key_owner.kms.create_key(Policy=policy(let(key_owner.arn, "kms:*"), let(ACCOUNT, "kms:*")))["KeyMetadata"]["Arn"]
     old = sm.create_secret(Name=name, SecretString=value)
-    arn, ann, bob = old["ARN"], user(node, "secretsmanager:*", "kms:*", of=home), user(node, "secretsmanager:*", of=home)
+    arn = old["ARN"]
+    ann = user(node, "secretsmanager:*", "kms:*", of=home)
+    bob = user(node, "secretsmanager:*", of=home)
     for _ in range(2):
         sm.put_secret_value(SecretId=name, SecretString=new_value())
     sm.update_secret(SecretId=name, KmsKeyId=key)
@@ -217,7 +232,8 @@ def test_secret_key_and_caller_in_three_different_accounts(node, sm, name, value
 
 def test_rotation_function_can_use_the_key_only_for_its_secret(node, sm, kms, key, secret, name, value):
     function = command(node, "function", "create", new_name("f"), "--kind", "generated", "--secret", name).stdout.strip()
-    role, new = node.client(service="lambda").get_function_configuration(FunctionName=function)["Role"], new_value()
+    role = node.client(service="lambda").get_function_configuration(FunctionName=function)["Role"]
+    new = new_value()
     sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
     for _ in STEPS:
         Turn(node, function).work(new).end()
@@ -269,7 +285,8 @@ def test_restore_from_snapshots_taken_before_and_after_key_deletion(node, sm, km
         assert conclave("operator", "snapshot", "save", file, "--data-dir", node.data).returncode == 0
         return file
 
-    second, lost = make_key(node), sm.create_secret(Name=new_name(), SecretString=value, KmsKeyId=key)["Name"]
+    second = make_key(node)
+    lost = sm.create_secret(Name=new_name(), SecretString=value, KmsKeyId=key)["Name"]
     for _ in range(2):
         sm.put_secret_value(SecretId=name, SecretString=value)
     sm.update_secret(SecretId=name, KmsKeyId=second)
@@ -297,9 +314,11 @@ def test_legacy_key_id_is_not_resolved_until_it_is_set_again(tmp_path, value):
     node = Node(tmp_path)
     node.secret_access_key = (tmp_path / "access-key").read_text()
     try:
-        sm, kms = node.start().client(), node.client(service="kms")
+        sm = node.start().client()
+        kms = node.client(service="kms")
         wait_for(lambda: outcome(kms.create_key) == "ok", 60, "the level to rise")
-        other, key = neighbour(node), make_key(node)
+        other = neighbour(node)
+        key = make_key(node)
         arn = sm.put_resource_policy(SecretId=name, ResourcePolicy=policy(let(other.arn, "secretsmanager:*")))["ARN"]
         sm.update_secret(SecretId=name, KmsKeyId="alias/mine")
         kms.create_alias(AliasName="alias/mine", TargetKeyId=key)

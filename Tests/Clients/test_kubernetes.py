@@ -40,7 +40,8 @@ class Installation:
     """A three-node installation with one secret."""
 
     def __init__(self, kubernetes: Kubernetes, folder: Path) -> None:
-        self.kubernetes, self.folder = kubernetes, folder
+        self.kubernetes = kubernetes
+        self.folder = folder
         self.key: dict = {}
         for step in ("1. Make a namespace", "2. Make the first node", "3. Tell the cluster"):
             self.shell(commands(step))

@@ -31,7 +31,8 @@ def members(node):
 
 def test_function_lifecycle(functions, members):
     made = functions.create_function(**members, Tags={"a": "1", "b c": "2"}, Environment={"Variables": {"AA": "1"}})
-    name, arn = members["FunctionName"], made["FunctionArn"]
+    name = members["FunctionName"]
+    arn = made["FunctionArn"]
     assert (made["ResponseMetadata"]["HTTPStatusCode"], made["Timeout"], made["MemorySize"], made["CodeSize"]) == (201, 3, 128, len(CODE))
     assert base64.b64decode(made["CodeSha256"]) == hashlib.sha256(CODE).digest()
     for spelling in (name, arn, arn + ":$LATEST", arn.split(":", 4)[4]):
@@ -127,7 +128,8 @@ def test_role_needs_pass_role_and_must_trust_lambda(node, functions, members):
 
 
 def test_function_policy_allows_a_user_to_invoke(node, functions):
-    arn, user = register(node), user_clients(node, "sts:GetCallerIdentity")
+    arn = register(node)
+    user = user_clients(node, "sts:GetCallerIdentity")
     with refusal("AccessDeniedException", containing=["lambda:InvokeFunction"], status=403):
         user("lambda").invoke(FunctionName=arn, InvocationType="DryRun")
     functions.add_permission(FunctionName=arn, StatementId="u", Action="lambda:InvokeFunction", Principal=user("sts").get_caller_identity()["Arn"])
@@ -159,7 +161,8 @@ def test_invoke_validates_payloads_and_accepts_async_events(node, functions):
 
 
 def test_function_create_and_delete_commands_leave_no_role_behind(node, secret):
-    name, iam = new_name("f"), node.client(service="iam")
+    name = new_name("f")
+    iam = node.client(service="iam")
     create = ("function", "create", name, "--kind", "generated", "--secret", "prod/*")
     assert "reserved" in sentence(command(node, *create, "--env", "AWS_REGION=x"))
     with refusal("NoSuchEntity", status=404):

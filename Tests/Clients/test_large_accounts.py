@@ -43,7 +43,8 @@ class Account:
     """An account with `size` times 200 users, 150 aliases and 90 grants on one key, each grant for a different user."""
 
     def __init__(self, node, size):
-        self.size, self.root = size, neighbour(node)
+        self.size = size
+        self.root = neighbour(node)
         self.iam, self.kms, self.functions = (as_somebody(node, self.root.credentials, service) for service in ("iam", "kms", "lambda"))
         users = in_parallel(lambda number: self.iam.create_user(UserName=f"u{number}")["User"]["Arn"], range(200 * size))
         keys = [self.new_key() for _ in range(3 * size)]
@@ -196,7 +197,8 @@ def cluster(tmp_path_factory):
 @pytest.mark.parametrize("service", ["iam", "kms"])
 @pytest.mark.parametrize(("node_count", "entries_max"), [(1, 1.15), (3, 2)])
 def test_parallel_changes_take_about_one_log_entry_each(cluster, service, node_count, entries_max):
-    admin, count = user(cluster.nodes[0], "iam:*", "kms:*"), 120
+    admin = user(cluster.nodes[0], "iam:*", "kms:*")
+    count = 120
     clients = [as_somebody(node, admin.credentials, service) for node in cluster.nodes[-node_count:]]
 
     def change(client):
@@ -215,8 +217,10 @@ def test_parallel_changes_take_about_one_log_entry_each(cluster, service, node_c
 @pytest.mark.timeout(600)
 def test_stream_of_iam_changes_delays_neither_revocation_nor_secret_writes(cluster):
     leader, (follower, _) = cluster.leader_and_others()
-    busy, name = user(leader, "iam:CreateUser"), new_name()
-    iam, key = as_somebody(leader, busy.credentials, "iam"), busy.credentials["AccessKeyId"]
+    busy = user(leader, "iam:CreateUser")
+    name = new_name()
+    iam = as_somebody(leader, busy.credentials, "iam")
+    key = busy.credentials["AccessKeyId"]
     successes = []
 
     def stream():
@@ -248,6 +252,7 @@ def test_import_time_is_linear_in_the_number_of_invalid_lines(quiet_node, tmp_pa
         assert done.returncode == 1 and f'"line {count}"' in done.stdout
         return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
 
-    few, many = seconds(3_000), seconds(30_000)
+    few = seconds(3_000)
+    many = seconds(30_000)
     print(f"import: {few:.2f} s and {many:.2f} s")
     assert many < 20 * few

@@ -133,7 +133,8 @@ def test_largest_valid_input_stays_within_limits(meter, key, operations, service
 
 
 def test_largest_input_of_conclave_operations_stays_within_limits(meter, key):
-    node, faults = meter.node, []
+    node = meter.node
+    faults = []
 
     def own(operation):
         body = json.dumps(CONCLAVE_INPUTS[operation](Largest(node, "conclave", operation))).encode()
@@ -169,7 +170,8 @@ def fill(shape, length):
 @pytest.mark.parametrize("service", SERVICES)
 def test_one_oversized_member_stays_within_limits(meter, key, operations, service):
     """Many members have no limit in the model. The others must be rejected before their length costs anything."""
-    faults, seen = [], set()
+    faults = []
+    seen = set()
     for operation in modelled(operations, service):
         shape = model(service).operation_model(operation).input_shape
         names = [name for name, member in shape.members.items() if "location" not in member.serialization] if shape else []

@@ -116,7 +116,8 @@ def test_only_the_zip_file_may_exceed_the_body_limit(meter, members):
 
 @pytest.mark.parametrize("escapes", [{}, {"/": "\\/", "+": "\\u002B"}], ids=["plain", "as PHP and .NET write it"])
 def test_large_zip_file_arrives_intact(meter, escapes):
-    node, content = meter.node, random_zip(2 * MIB + 1)
+    node = meter.node
+    content = random_zip(2 * MIB + 1)
     members = function_members(node, Description='"ZipFile": "')
     body = json.dumps({"Description": members.pop("Description"), "Other": {"ZipFile": "x"}, "Code": {"ZipFile": "@"}, **members}, indent=1)
     body = body.replace("@", base64.b64encode(content).decode().translate(str.maketrans(escapes)))
@@ -151,7 +152,8 @@ def tag_keys(count):
 
 
 def test_policy_evaluation_over_the_step_limit_denies(meter):
-    node, name = meter.node, new_name()
+    node = meter.node
+    name = new_name()
     node.client().create_secret(Name=name, SecretString="v")
     node.client().put_resource_policy(SecretId=name, ResourcePolicy=policy(expensive_deny_statement("secretsmanager:UntagResource")))
     key = user(node, "secretsmanager:*").credentials
@@ -168,7 +170,8 @@ def test_policy_evaluation_over_the_step_limit_denies(meter):
 
 def test_kms_grant_does_not_override_a_step_limit_denial(meter):
     node = meter.node
-    grantee, names = user(node), [f"*{'a' * 20}b{number}*" for number in range(300)]
+    grantee = user(node)
+    names = [f"*{'a' * 20}b{number}*" for number in range(300)]
     key = make_key(node, {**let("*", "kms:Encrypt"), "Effect": "Deny", "Condition": {"StringLike": {"kms:EncryptionContext:k": names}}})
     node.client(service="kms").create_grant(KeyId=key, GranteePrincipal=grantee.arn, Operations=["Encrypt"])
     grantee.kms.encrypt(KeyId=key, Plaintext=b"x", EncryptionContext={"k": "short"})
@@ -192,7 +195,8 @@ def test_pages_are_shorter_when_policy_documents_are_large(own_node, operation, 
 
 @LONG
 def test_listing_the_largest_secrets_stays_within_limits(meter):
-    node, prefix = meter.node, new_name()
+    node = meter.node
+    prefix = new_name()
     tags = [{"Key": f"{number}".ljust(128, "\U0001f511"), "Value": "\x01" * 256} for number in range(50)]
     for number in range(100):
         node.client().create_secret(Name=f"{prefix}/{number}", Description="\x01" * 2_048, Tags=tags)

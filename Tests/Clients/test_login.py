@@ -142,7 +142,8 @@ def test_login_preserves_the_rest_of_the_config_file(server: Node, unconfigured_
 
 
 def test_login_opens_the_browser_and_ignores_stray_callbacks(laptop: Laptop, person: str) -> None:
-    script, opened = laptop.home / "browser", laptop.home / "opened"
+    script = laptop.home / "browser"
+    opened = laptop.home / "opened"
     script.write_text(f'#!/bin/sh\necho "$1" > {opened}\n')
     script.chmod(0o700)
     with laptop.start("login", *PROFILE, BROWSER=str(script)) as process:
@@ -209,7 +210,8 @@ def test_sign_in_profile_prints_a_config_for_users(server: Node) -> None:
 
 
 def test_every_kind_of_command_uses_and_renews_the_session(server: Node, signed_in: Laptop) -> None:
-    name, source = new_name(), signed_in.home / "secrets.json"
+    name = new_name()
+    source = signed_in.home / "secrets.json"
     source.write_text(json.dumps({name: new_value()}))
     copy = ("import", "aws", "--from-profile", "conclave", "--from-endpoint-url", server.endpoint, "--from-region", server.region)
     copy += ("--from-ca-bundle", server.ca_file, "--dry-run")
@@ -259,7 +261,8 @@ def test_concurrent_renewals_all_succeed(server: Node, signed_in: Laptop) -> Non
 
 
 def test_renewal_uses_the_endpoint_from_the_flag_or_profile(server: Node, signed_in: Laptop, dead_endpoint: str) -> None:
-    old, config = signed_in.age(), signed_in.config.read_text()
+    old = signed_in.age()
+    config = signed_in.config.read_text()
     assert signed_in.credentials(AWS_ENDPOINT_URL=dead_endpoint)["aws_access_key_id"] != old
     signed_in.config.write_text(config.replace(server.endpoint, dead_endpoint))
     assert signed_in.age(200) == signed_in.credentials()["aws_access_key_id"]
@@ -313,7 +316,8 @@ def test_missing_or_ended_session_suggests_the_login_command(server: Node, lapto
 
 
 def test_logout_ends_the_session(server: Node, signed_in: Laptop, dead_endpoint: str) -> None:
-    credentials, config = signed_in.credentials(), signed_in.config.read_text()
+    credentials = signed_in.credentials()
+    config = signed_in.config.read_text()
     done = signed_in.run("logout", *PROFILE, "--format", "json", AWS_ENDPOINT_URL=dead_endpoint)
     assert json.loads(done.stdout) == {"profile": "conclave", "ended_session": signed_in.profile()["login_session"]}
     assert not credentials_work(server, credentials) and not signed_in.cache.exists() and signed_in.config.read_text() == config
@@ -324,10 +328,12 @@ def test_logout_ends_the_session(server: Node, signed_in: Laptop, dead_endpoint:
 
 
 def test_switching_roles_ends_the_old_session_unless_a_profile_uses_it(server: Node, signed_in: Laptop, person: str) -> None:
-    admin, file = signed_in.credentials(), signed_in.cache
+    admin = signed_in.credentials()
+    file = signed_in.cache
     signed_in.login(person, *PROFILE, role="reader")
     assert not credentials_work(server, admin) and not file.exists()
-    reader, file = signed_in.credentials(), signed_in.cache
+    reader = signed_in.credentials()
+    file = signed_in.cache
     with signed_in.config.open("a") as config:
         config.write(f"[profile second]\nlogin_session = {signed_in.profile()['login_session']}\n")
     signed_in.login(person, *PROFILE, role="admin")

@@ -75,8 +75,11 @@ def test_every_revocation_works_while_a_follower_is_low_on_disk(tmp_path, reques
         sm.create_secret(Name=way, SecretString=new_value(), Tags=[{"Key": "open", "Value": "yes"}])
         sm.put_resource_policy(SecretId=way, ResourcePolicy=policy(let(add_reader(way, revoke, secret=way).arn, read, **condition)))
 
-    bob, other = user(node), neighbour(node)
-    disabled, replaced, granted = make_key(node, let(bob.arn, "kms:Encrypt")), make_key(node, let(bob.arn, "kms:Encrypt")), make_key(node)
+    bob = user(node)
+    other = neighbour(node)
+    disabled = make_key(node, let(bob.arn, "kms:Encrypt"))
+    replaced = make_key(node, let(bob.arn, "kms:Encrypt"))
+    granted = make_key(node)
     grant = kms.create_grant(KeyId=granted, GranteePrincipal=bob.arn, Operations=["Encrypt"])["GrantId"]
     trust = policy({"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": bob.arn}})
     role = iam.create_role(RoleName="role", AssumeRolePolicyDocument=trust)["Role"]["Arn"]
@@ -128,7 +131,8 @@ def test_every_revocation_works_while_a_follower_is_low_on_disk(tmp_path, reques
 
 def test_policy_writes_cannot_exhaust_the_reserve_or_block_key_deactivation(own_node):
     node = own_node
-    ann, other = user(node), neighbour(node)
+    ann = user(node)
+    other = neighbour(node)
     for client in (node.client(), other.sm):
         client.create_secret(Name="s")
     restart(node, LOW_DISK_OPTIONS)
@@ -148,10 +152,12 @@ def test_policy_writes_cannot_exhaust_the_reserve_or_block_key_deactivation(own_
 def test_revocations_reach_another_region_while_a_disk_is_low(tmp_path, request, low):
     regions = Regions(tmp_path)
     request.addfinalizer(regions.end)
-    home, away = regions.home, regions.away
+    home = regions.home
+    away = regions.away
     regions.operate(away, "accounts", "follow", HOME)
     regions.operate(home, "accounts", "share", AWAY)
-    ann, bob = user(home, READ["Action"]), user(home)
+    ann = user(home, READ["Action"])
+    bob = user(home)
     regions.replicated("s", new_value())
     regions.replicated("busy", new_value())
     home.client().put_resource_policy(SecretId="s", ResourcePolicy=policy(let(bob.arn, READ["Action"])))

@@ -118,7 +118,8 @@ def test_recovery_from_the_loss_of_all_nodes(make_cluster: Callable[..., Product
 
 
 def test_failover_from_a_lost_region_and_failback(make_cluster: Callable[..., ProductionCluster]) -> None:
-    (us,), (eu,) = make_cluster().nodes, make_cluster(region="eu-west-1").nodes
+    (us,) = make_cluster().nodes
+    (eu,) = make_cluster(region="eu-west-1").nodes
     eu.run("umask 077; conclave region token create --data-dir /var/lib/conclave >token")
     shutil.copy(eu.home / "token", us.home)
     us.run(f"conclave region add eu-west-1 --endpoint {eu.address}:8444 --token-file token --data-dir /var/lib/conclave")
@@ -156,7 +157,8 @@ def test_failover_from_a_lost_region_and_failback(make_cluster: Callable[..., Pr
 
 def test_recovery_from_an_attack_with_a_stolen_access_key(make_cluster: Callable[..., ProductionCluster]) -> None:
     cluster = make_cluster()
-    (node,), iam = cluster.nodes, client_for(cluster.nodes[0], "iam")
+    (node,) = cluster.nodes
+    iam = client_for(cluster.nodes[0], "iam")
     client = cluster.site.client(node)
     account = iam.create_user(UserName="shop")["User"]["Arn"].split(":")[4]
     iam.attach_user_policy(UserName="shop", PolicyArn="arn:aws:iam::aws:policy/SecretsManagerReadWrite")

@@ -48,7 +48,8 @@ def test_production_guide_yields_a_healthy_cluster(tmp_path: Path, request: pyte
 
     (settings,) = blocks(PRODUCTION, "6. Set up alerts")
     prometheus = yaml.safe_load(client.local(settings))
-    (rules,), (job,) = prometheus["rule_files"], prometheus["scrape_configs"]
+    (rules,) = prometheus["rule_files"]
+    (job,) = prometheus["scrape_configs"]
     assert f'job="{job["job_name"]}"' in (REPOSITORY / "Deploy/watch" / rules).read_text()
     direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     for target in job["static_configs"][0]["targets"]:

@@ -40,7 +40,8 @@ def user(node):
 
 
 def test_the_answers_agree_with_real_calls(node, user):
-    sm, folder = node.client(), new_name("rights-")
+    sm = node.client()
+    folder = new_name("rights-")
     key = user(
         {"Action": READ, "Resource": f"arn:aws:secretsmanager:*:*:secret:{folder}/own*"},
         {"Action": READ, "Condition": {"StringEquals": {"aws:ResourceTag/team": folder}, "IpAddress": {"aws:SourceIp": "127.0.0.0/8"}}})
@@ -70,7 +71,8 @@ def test_right_that_depends_on_request_parameters_is_not_reported_missing(node, 
 
 
 def test_conditional_deny_does_not_reveal_that_a_secret_exists(node, user):
-    sm, name = node.client(), new_name("rights-")
+    sm = node.client()
+    name = new_name("rights-")
     sm.create_secret(Name=name, SecretString="x")
     only_current = {"StringNotEquals": {"secretsmanager:VersionStage": "AWSCURRENT"}}
     sm.put_resource_policy(SecretId=name, ResourcePolicy=policy({"Effect": "Deny", "Action": READ, "Principal": "*", "Condition": only_current}))
@@ -79,7 +81,10 @@ def test_conditional_deny_does_not_reveal_that_a_secret_exists(node, user):
 
 
 def test_conditional_allow_does_not_reveal_that_a_secret_exists(node, user):
-    sm, shared, tagged, absent = node.client(), new_name("rights-"), new_name("rights-"), new_name("rights-")
+    sm = node.client()
+    shared = new_name("rights-")
+    tagged = new_name("rights-")
+    absent = new_name("rights-")
     # No request from this test satisfies the condition, whichever version stage it asks for.
     never = {"StringEquals": {"secretsmanager:VersionStage": "AWSCURRENT"}, "IpAddress": {"aws:SourceIp": "192.0.2.0/24"}}
     sm.create_secret(Name=shared, SecretString="x")
@@ -94,7 +99,9 @@ def test_conditional_allow_does_not_reveal_that_a_secret_exists(node, user):
 
 
 def test_answers_for_other_actions_do_not_reveal_that_a_resource_exists(node, user):
-    sm, name, absent = node.client(), new_name("rights-"), new_name("rights-")
+    sm = node.client()
+    name = new_name("rights-")
+    absent = new_name("rights-")
     sm.create_secret(Name=name, SecretString="x", Tags=[{"Key": "team", "Value": "b"}])
     node.client(service="ssm").put_parameter(Name=f"/{name}", Type="String", Value="x", Tags=[{"Key": "team", "Value": "b"}])
     team_a, team_b = ({"StringEquals": {"aws:ResourceTag/team": team}} for team in "ab")
@@ -109,7 +116,8 @@ def test_answers_for_other_actions_do_not_reveal_that_a_resource_exists(node, us
 
 
 def test_session_policy_is_taken_into_account(node, user):
-    arn, key = node.client().create_secret(Name=new_name("rights-"))["ARN"], user({"Action": "*"})
+    arn = node.client().create_secret(Name=new_name("rights-"))["ARN"]
+    key = user({"Action": "*"})
     session = as_somebody(node, key, "sts").get_federation_token(Name="guest", Policy=document(READ, Resource="*"))["Credentials"]
     questions = (READ, arn), (DELETE, arn), (CREATE,)
     assert (missing_rights(node, key, *questions), missing_rights(node, session, *questions)) == ([None] * 3, [None, DELETE, CREATE])
@@ -121,7 +129,8 @@ def test_root_session_has_no_missing_rights(node):
 
 
 def test_reports_rights_on_kms_keys_parameters_and_identities(node, user):
-    kms, name = node.client(service="kms"), new_name("/rights-")
+    kms = node.client(service="kms")
+    name = new_name("/rights-")
     granted, other = (kms.create_key()["KeyMetadata"]["Arn"] for _ in range(2))
     key = user({"Action": "ssm:PutParameter", "Resource": f"arn:aws:ssm:*:*:parameter{name}"}, {"Action": "iam:CreateAccessKey"})
     caller = f"arn:aws:iam::{ACCOUNT}:user/{key['UserName']}"

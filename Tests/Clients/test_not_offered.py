@@ -57,7 +57,8 @@ def test_error_has_both_message_keys_and_echoes_only_valid_names(node):
 
 @pytest.mark.parametrize("path", ["//", "///", "/./", "/a/.."])
 def test_path_is_normalized_as_in_signing(node, path):
-    form, kind = b"Action=GetCallerIdentity&Version=2011-06-15", "application/x-www-form-urlencoded"
+    form = b"Action=GetCallerIdentity&Version=2011-06-15"
+    kind = "application/x-www-form-urlencoded"
     for request in (node.sign(None, form, by=with_options(node.signer, service="sts"), content_type=kind), node.sign("ListSecrets", {})):
         assert node.send(request.render().replace(b"POST / ", f"POST {path} ".encode(), 1)).status == 200
 
@@ -82,7 +83,9 @@ def test_browser_is_redirected_to_the_console(node):
 @pytest.mark.real
 @pytest.mark.timeout(300)
 def test_vault_aws_auth_works_with_conclave_sts(node, tmp_path):
-    vault, (port, _), somebody = conda("vault=2") / "bin" / "vault", free_ports(2), user(node, "sts:GetCallerIdentity")
+    vault = conda("vault=2") / "bin" / "vault"
+    (port, _) = free_ports(2)
+    somebody = user(node, "sts:GetCallerIdentity")
     environment = plain_environment(
         HOME=str(tmp_path), VAULT_ADDR=f"http://127.0.0.1:{port}", VAULT_TOKEN="root", SSL_CERT_FILE=node.ca_file, NO_PROXY="127.0.0.1",
         AWS_EC2_METADATA_DISABLED="true", AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull, AWS_ENDPOINT_URL=node.endpoint,

@@ -37,7 +37,9 @@ def test_typical_stack_applies_and_the_next_plan_is_empty(node, opentofu, tmp_pa
 
 @pytest.mark.about("parameterstore")
 def test_parameters_apply_and_import_and_the_second_plan_is_empty(node, opentofu, tmp_path):
-    tofu, ssm, path = terraform_for(node, "parameters.tf", tmp_path, opentofu), node.client(service="ssm"), new_path()
+    tofu = terraform_for(node, "parameters.tf", tmp_path, opentofu)
+    ssm = node.client(service="ssm")
+    path = new_path()
     tofu("init")
     for number in (1, 2):
         variables = {"path": path, "round": number, "value": new_value()}

@@ -34,13 +34,17 @@ from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("kernel"), LONG]
 
-OUTSIDE, INSIDE, LOCAL = "service.outside.test", "secrets.corp.test", "local.corp.test"
+OUTSIDE = "service.outside.test"
+INSIDE = "secrets.corp.test"
+LOCAL = "local.corp.test"
 PASSWORD = "pr0xyPassw0rd"
 
 
 class CorporateNetwork:
     def __init__(self, folder: Path, program: Path, stack: ExitStack) -> None:
-        self.folder, self._program, self.stack = folder, program, stack
+        self.folder = folder
+        self._program = program
+        self.stack = stack
         self.root = certify(folder, "root")
         self.certificate = certify(folder, "server", self.root, hosts=[OUTSIDE, INSIDE, LOCAL, ADDRESS, "127.0.0.1"])
         self.proxy = self.start_proxy()
@@ -91,7 +95,8 @@ class ExposedNode:
     """A node that is also reachable as OUTSIDE, INSIDE and ADDRESS."""
 
     def __init__(self, company: CorporateNetwork, node: Node) -> None:
-        self.node, self.port = node, company.expose(node.port)
+        self.node = node
+        self.port = company.expose(node.port)
 
     def environment(self, host: str, **more: str) -> dict[str, str]:
         return {**self.node.client_environment(), "AWS_ENDPOINT_URL": f"https://{host}:{self.port}", "NO_PROXY": "", **more}
@@ -204,7 +209,8 @@ def intercept_tls(connection: socket.socket, company: CorporateNetwork) -> None:
 
 
 def test_import_and_the_agent_go_through_the_proxy(company: CorporateNetwork, cluster: ExposedNode) -> None:
-    value, file = {"password": new_value()}, company.folder / "placed"
+    value = {"password": new_value()}
+    file = company.folder / "placed"
     with serving(company.certificate, ADDRESS) as vault:
         vault.secrets = {"db": [value]}
         run = Import(
@@ -221,7 +227,9 @@ def test_import_and_the_agent_go_through_the_proxy(company: CorporateNetwork, cl
 
 
 def test_kms_seal_and_audit_sink_use_the_proxy_but_syslog_does_not(company: CorporateNetwork, cluster: ExposedNode, make_node) -> None:
-    kms, credentials, header = cluster.node, company.folder / "credentials", company.folder / "header"
+    kms = cluster.node
+    credentials = company.folder / "credentials"
+    header = company.folder / "header"
     credentials.touch(0o600)
     credentials.write_text(f"[default]\naws_access_key_id = {kms.access_key_id}\naws_secret_access_key = {kms.secret_access_key}\n")
     header.write_text("Bearer word")
@@ -254,7 +262,8 @@ def test_url_function_sends_only_allowed_addresses_to_the_proxy(company: Corpora
             while secured.recv(65536):
                 pass
 
-    port, account = company.expose(company.listen(answer)), runner.Account(cluster.node)
+    port = company.expose(company.listen(answer))
+    account = runner.Account(cluster.node)
     key = account.secrets.create_secret(Name="key", SecretString="k" * 32)["Name"]
     options = ["--endpoint-url", f"https://{OUTSIDE}:{cluster.port}", "--allow-url-host", "*.test", "--trust-file", company.root]
     with runner.running(cluster.node, company.folder, *options, HTTPS_PROXY=company.proxy.url):

@@ -38,7 +38,8 @@ def aws(node: Node, tmp_path: Any) -> Any:
 
 
 def test_the_aws_cli_writes_and_reads(aws):
-    path, value = new_path(), new_value(' with "quotes" and ünïcödé')
+    path = new_path()
+    value = new_value(' with "quotes" and ünïcödé')
     assert aws(f"put-parameter --name {path}/a --type SecureString --value", value) == {"Version": 1, "Tier": "Standard"}
     assert aws(f"get-parameters-by-path --path {path} --recursive --with-decryption --query Parameters[].Value") == [value]
 
@@ -46,8 +47,11 @@ def test_the_aws_cli_writes_and_reads(aws):
 @LONG
 @pytest.mark.timeout(600)
 def test_every_operation_works_from_the_aws_cli(node, aws):
-    path, first, second = new_path(), new_value(), new_value()
-    name, resource = f"{path}/a", f"--resource-type Parameter --resource-id {path}/a"
+    path = new_path()
+    first = new_value()
+    second = new_value()
+    name = f"{path}/a"
+    resource = f"--resource-type Parameter --resource-id {path}/a"
     RawSSM(node).put_all([f"{path}/more/{number:02d}" for number in range(12)])
     assert aws(f"put-parameter --name {name} --type SecureString --tags Key=a,Value=1 --value", first)["Version"] == 1
     assert aws(f"put-parameter --name {name} --type SecureString --value", second) == "ParameterAlreadyExists"
@@ -69,7 +73,9 @@ def test_every_operation_works_from_the_aws_cli(node, aws):
 
 def test_powertools_writes_and_reads_parameters(ssm):
     parameters = pytest.importorskip("aws_lambda_powertools.utilities.parameters", reason="Powertools needs Python 3.10")
-    provider, path, password = parameters.SSMProvider(boto3_client=ssm), new_path(), new_value()
+    provider = parameters.SSMProvider(boto3_client=ssm)
+    path = new_path()
+    password = new_value()
     assert provider.set(f"{path}/password", password, parameter_type="SecureString")["Version"] == 1
     limits = {f"limits/{number:02d}": number for number in range(12)}
     for leaf, number in limits.items():
@@ -88,7 +94,8 @@ def test_powertools_writes_and_reads_parameters(ssm):
 
 
 def test_chamber_call_sequence_works(node, ssm):
-    service, alias = "/" + new_level(), "alias/parameter_store_key"
+    service = "/" + new_level()
+    alias = "alias/parameter_store_key"
     name = f"{service}/db_password"
 
     def read() -> tuple[str, int] | None:
@@ -106,7 +113,8 @@ def test_chamber_call_sequence_works(node, ssm):
     assert ssm.get_parameters(Names=["/_chamber/store-config"], WithDecryption=True)["InvalidParameters"] == ["/_chamber/store-config"]
     assert outcome(write) == "InvalidKeyId"
     node.client(service="kms").create_alias(AliasName=alias, TargetKeyId=make_key(node))
-    first, second = write(), write()
+    first = write()
+    second = write()
     assert read() == (second, 2)
     assert [(one["Description"], one["Value"]) for one in history(ssm, name) if one["LastModifiedUser"]] == [("1", first), ("2", second)]
 
@@ -125,7 +133,8 @@ def test_chamber_call_sequence_works(node, ssm):
 
 def test_external_secrets_operator_call_sequence_works(node):
     path = new_path()
-    name, below = f"{path}/db", arn(node, f"{path}/*")
+    name = f"{path}/db"
+    below = arn(node, f"{path}/*")
     actions = "GetParameter PutParameter DeleteParameter ListTagsForResource AddTagsToResource RemoveTagsFromResource"
     ssm = User(node, statement("Allow", actions, below), statement("Allow", "DescribeParameters")).ssm
 
@@ -152,7 +161,8 @@ def test_external_secrets_operator_call_sequence_works(node):
 
 
 def test_answers_echo_the_requested_name_or_arn_for_the_csi_provider(node, ssm):
-    flat, deep = new_level(), new_path()
+    flat = new_level()
+    deep = new_path()
     for name in (flat, deep):
         put(ssm, name)
         ssm.label_parameter_version(Name=name, Labels=["live"])

@@ -97,7 +97,8 @@ def test_invalid_filters_are_rejected(ssm):
         ssm.get_parameters_by_path(Path="/", **members)
 
     describe = ssm.describe_parameters
-    key, option = "The following filter key is not valid: {}. Valid filter keys include: {}.", "The following filter option is not valid: {}."
+    key = "The following filter key is not valid: {}. Valid filter keys include: {}."
+    option = "The following filter option is not valid: {}."
     for call, filters, code, text in [
         (describe, [where("Label", "a")], "InvalidFilterKey", key.format("Label", "[Path, Name, Type, KeyId, Tier, DataType]")),
         *((by_path, [where(name, "a")], "InvalidFilterKey", key.format(name, "[Type, KeyId, Label]")) for name in ("Name", "Tier")),
@@ -160,7 +161,8 @@ def test_page_latency_does_not_grow_with_the_parameter_count(own_node):
         return time.monotonic() - began, page
 
     token: dict = {}
-    ratios, count = [], 0
+    ratios = []
+    count = 0
     while not ratios or token:
         seconds, page = timed(Path="/many", Recursive=True, **token)
         # Alternate between the large and the small path, so that both are timed under the same machine load.

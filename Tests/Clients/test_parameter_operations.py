@@ -69,7 +69,8 @@ def expiration(**delay: float) -> dict:
 
 def create_sample_parameters(node: Node) -> str:
     """Creates parameters of every kind, each with older versions, and returns their common path."""
-    ssm, path = node.client(service="ssm"), new_path()
+    ssm = node.client(service="ssm")
+    path = new_path()
     kinds: dict[str, dict] = {
         "plain": {}, "list": {"Type": "StringList"}, "secure": {"Type": "SecureString"}, "long" * 200: {},
         "keyed": {"Type": "SecureString", "KeyId": make_key(node), "Tier": "Advanced", "Policies": json.dumps([expiration(days=400)])},
@@ -117,7 +118,8 @@ def test_versions_survive_key_rotation_and_restore_and_are_encrypted_at_rest(nod
 
 
 def test_notification_raises_a_finding_and_an_event_and_expiration_deletes(node, ssm, sink):
-    warned, expiring = new_path(), new_path()
+    warned = new_path()
+    expiring = new_path()
     put(ssm, expiring, Tier="Advanced", Policies=json.dumps([expiration(seconds=4)]))
     put(ssm, warned, Tier="Advanced", Policies=json.dumps([expiration(days=1), parameter_policy("ExpirationNotification", Before="2", Unit="Days")]))
     ssm.label_parameter_version(Name=warned, Labels=["stable"])
@@ -151,7 +153,8 @@ def test_notification_raises_a_finding_and_an_event_and_expiration_deletes(node,
 
 @LONG
 def test_imminent_expiration_raises_a_finding_without_a_notification_policy(node, ssm):
-    soon, distant = new_path(), new_path()
+    soon = new_path()
+    distant = new_path()
     put(ssm, distant, Tier="Advanced", Policies=json.dumps([expiration(days=1)]))
     # The finding appears in the last quarter of the version's lifetime.
     put(ssm, soon, Tier="Advanced", Policies=json.dumps([expiration(seconds=20)]))
@@ -162,7 +165,8 @@ def test_imminent_expiration_raises_a_finding_without_a_notification_policy(node
 
 
 def test_explain_considers_the_tags_and_kms_key_of_a_parameter(node, ssm):
-    name, key = new_path(), make_key(node)
+    name = new_path()
+    key = make_key(node)
     put(ssm, name, Tags=tag_list(team="blue"))
     reader = User(node, statement("Allow", "GetParameter PutParameter", StringEquals={"ssm:resourceTag/team": "blue"}))
     assert explain(node, reader.arn, "GetParameter", name)["decision"] == "allowed"
@@ -198,7 +202,8 @@ def test_secret_only_commands_give_a_hint_for_parameters(node):
 
 
 def test_one_watch_cursor_covers_secrets_and_readable_parameters(node, ssm):
-    path, secret = new_path(), new_name()
+    path = new_path()
+    secret = new_name()
     reader = User(node, statement("Allow", "GetParametersByPath", arn(node, path)), statement("Deny", "GetParameter", arn(node, f"{path}/hidden")))
     key = {"AccessKeyId": reader.variables["AWS_ACCESS_KEY_ID"], "SecretAccessKey": reader.variables["AWS_SECRET_ACCESS_KEY"]}
     root = Watcher(node, SecretIds=[secret], ParameterPaths=[path], ParameterNames=[f"{path}-beside"])
@@ -230,7 +235,9 @@ def test_one_watch_cursor_covers_secrets_and_readable_parameters(node, ssm):
 @pytest.mark.timeout(300)
 def test_parameters_can_be_written_once_every_node_has_the_new_release(tmp_path):
     last = previous("--0.8")
-    cluster, new, name = Cluster(tmp_path, binary=last), executable(), new_path()
+    cluster = Cluster(tmp_path, binary=last)
+    new = executable()
+    name = new_path()
 
     def upgrade(node: Node) -> Any:
         assert node.stop() == 0
@@ -256,7 +263,9 @@ def test_parameters_can_be_written_once_every_node_has_the_new_release(tmp_path)
 
 @LONG
 def test_string_list_whose_pattern_requires_a_comma_stays_writable_after_upgrade(make_node):
-    node, pair, mismatch = make_node(binary=previous("--last")).start(), "^[0-9]+,[0-9]+$", "ParameterPatternMismatchException"
+    node = make_node(binary=previous("--last")).start()
+    pair = "^[0-9]+,[0-9]+$"
+    mismatch = "ParameterPatternMismatchException"
     put(node.client(service="ssm"), "/pair", Type="StringList", Value="80,443", AllowedPattern=pair)
     node.stop()
     node.binary = executable()

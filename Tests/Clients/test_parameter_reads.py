@@ -40,7 +40,8 @@ def test_leading_slash_is_optional_for_a_top_level_name(node, ssm):
 
 
 def test_selectors_work_with_names_and_arns(node, ssm, name):
-    first, second = put(ssm, name), put(ssm, name)
+    first = put(ssm, name)
+    second = put(ssm, name)
     ssm.label_parameter_version(Name=name, ParameterVersion=1, Labels=["old"])
     for base in (name, arn(node, name)):
         for selector, value, version in [("", second, 2), (":1", first, 1), (":2", second, 2), (":old", first, 1)]:
@@ -53,7 +54,8 @@ def test_selectors_work_with_names_and_arns(node, ssm, name):
 def test_invalid_reads_get_aws_errors(node, ssm, name):
     put(ssm, name)
     full_arn = arn(node, name)
-    other_region_arn, document = full_arn.replace(node.region, "eu-west-3"), full_arn.replace(":parameter/", ":document/")
+    other_region_arn = full_arn.replace(node.region, "eu-west-3")
+    document = full_arn.replace(":parameter/", ":document/")
     for requested, code, text in [
         *((name + "/none" + selector, "ParameterNotFound", "") for selector in ("", ":1", ":live")),
         *((f"{name}:{number}", "ParameterVersionNotFound",
@@ -74,7 +76,9 @@ def test_invalid_reads_get_aws_errors(node, ssm, name):
 
 
 def test_get_parameters_sorts_deduplicates_and_lists_invalid_names(node, ssm, name):
-    first, _, other = put(ssm, f"{name}/a"), put(ssm, f"{name}/a"), put(ssm, f"{name}/b", Type="SecureString")
+    first = put(ssm, f"{name}/a")
+    _ = put(ssm, f"{name}/a")
+    other = put(ssm, f"{name}/b", Type="SecureString")
     invalid = [f"{name}/a:1:2", f"{name}/a:9", f"{name}/a:none", f"{name}/none", "a/b", "no name"]
     found = ssm.get_parameters(Names=[f"{name}/b", *reversed(invalid), f"{name}/a:1", f"{name}/b"], WithDecryption=True)
     answered = [(one["Name"], one.get("Selector"), one["Value"]) for one in found["Parameters"]]
@@ -131,7 +135,8 @@ def test_without_decryption_a_secure_value_is_ciphertext_in_every_read(ssm, name
 
 
 def test_kms_decrypts_a_standard_value_only_with_its_context_and_a_customer_key(node, ssm, name):
-    kms, alias = node.client(service="kms"), new_name("alias/")
+    kms = node.client(service="kms")
+    alias = new_name("alias/")
     kms.create_alias(AliasName=alias, TargetKeyId=make_key(node))
     context = {"PARAMETER_ARN": arn(node, name)}
     put(ssm, name, Type="SecureString")
@@ -159,7 +164,8 @@ def test_disabled_or_missing_kms_key_gives_invalid_key_id(node, ssm, name):
 
 
 def test_get_parameters_echoes_whitespace_around_a_name(node):
-    ssm, name = node.client(service="ssm"), new_path()
+    ssm = node.client(service="ssm")
+    name = new_path()
     value = put(ssm, name)
     assert [(one["Name"], one["Value"]) for one in ssm.get_parameters(Names=[f" {name} "])["Parameters"]] == [(f" {name} ", value)]
 

@@ -29,7 +29,8 @@ def name() -> str:
 
 def calls_by_action(name: str) -> dict[str, tuple[str, dict]]:
     """Maps each IAM action on one parameter to its boto3 method and arguments. The deletions come last."""
-    resource, labels = {"ResourceType": "Parameter", "ResourceId": name}, {"Name": name, "ParameterVersion": 1, "Labels": ["a"]}
+    resource = {"ResourceType": "Parameter", "ResourceId": name}
+    labels = {"Name": name, "ParameterVersion": 1, "Labels": ["a"]}
     return {
         "PutParameter": ("put_parameter", {"Name": name, "Value": "x", "Type": "String", "Overwrite": True}),
         "GetParameter": ("get_parameter", {"Name": name + ":1"}),
@@ -130,7 +131,9 @@ def test_parameters_are_isolated_between_accounts(node, ssm, name):
 
 @pytest.mark.parametrize(("tier", "action"), [("Standard", "kms:Encrypt"), ("Advanced", "kms:GenerateDataKey")])
 def test_only_a_customer_managed_key_needs_kms_permissions(node, name, tier, action):
-    key, secure, everything = make_key(node), {"Type": "SecureString", "Tier": tier}, statement("Allow", "*")
+    key = make_key(node)
+    secure = {"Type": "SecureString", "Tier": tier}
+    everything = statement("Allow", "*")
     condition = {"kms:ViaService": f"ssm.{node.region}.amazonaws.com", "kms:EncryptionContext:PARAMETER_ARN": arn(node, name)}
     plain, writer, reader = (
         User(node, everything, *(statement("Allow", one, key, StringEquals=condition) for one in actions)).ssm

@@ -46,14 +46,16 @@ def test_search_supports_folders_substrings_and_pagination(node: Node, path: str
 
 
 def test_results_contain_no_values(node: Node) -> None:
-    name, value = new_path(), new_value()
+    name = new_path()
+    value = new_value()
     put(node.client(service="ssm"), name, Value=value, Description="about", Tags=tag_list(team="blue"))
     [entry] = search(node, Prefix=name)["Parameters"]
     assert (entry["Description"], entry["Tags"]) == ("about", tag_list(team="blue")) and value not in json.dumps(entry)
 
 
 def test_each_caller_sees_what_other_calls_would_show(node: Node, path: str) -> None:
-    app, password = arn(node, f"{path}/app"), arn(node, f"{path}/app/db/password")
+    app = arn(node, f"{path}/app")
+    password = arn(node, f"{path}/app/db/password")
     for statements, expected in [
         ([statement("Allow", "PutParameter")], []),
         ([statement("Allow", "DescribeParameters")], ["/app-old/ 1", "/app/ 3", "/top"]),

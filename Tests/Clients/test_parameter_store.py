@@ -20,7 +20,8 @@ def ssm(node: Node) -> Any:
 
 
 def test_secret_is_readable_as_a_parameter(sm: Any, ssm: Any) -> None:
-    name, value = new_name(), new_value()
+    name = new_name()
+    value = new_value()
     made = sm.create_secret(Name=name, SecretString=value)
     parameter = ssm.get_parameter(Name=PREFIX + name, WithDecryption=True)["Parameter"]
     assert (parameter["Name"], parameter["ARN"], parameter["Type"], parameter["Value"], parameter["Version"]) == (
@@ -31,7 +32,9 @@ def test_secret_is_readable_as_a_parameter(sm: Any, ssm: Any) -> None:
 
 
 def test_selector_picks_a_label_or_version_of_the_secret(sm: Any, ssm: Any) -> None:
-    name, first, second = new_name(), new_value(), new_value()
+    name = new_name()
+    first = new_value()
+    second = new_value()
     made = sm.create_secret(Name=name, SecretString=first)
     sm.put_secret_value(SecretId=name, SecretString=second)
 

@@ -45,9 +45,11 @@ def run_environment(node: Node, *options: str, **variables: str) -> dict[str, st
 
 
 def test_run_accepts_every_reference_form_together_with_a_secret(node, ssm, path, secret, value):
-    flat, old = new_level(), put(ssm, f"{path}/a")
+    flat = new_level()
+    old = put(ssm, f"{path}/a")
     ssm.label_parameter_version(Name=f"{path}/a", Labels=["old"])
-    new, password = put(ssm, f"{path}/a", Type="SecureString"), new_value()
+    new = put(ssm, f"{path}/a", Type="SecureString")
+    password = new_value()
     put(ssm, flat, Value=json.dumps({"db-password": password, "port": 5432}))
     references = {
         "NEW": (f"ssm:{path}/a", new), "FIRST": (f"ssm:{path}/a:1", old), "OLD": (f"ssm:{path}/a:old", old), "ECS": (arn(node, f"{path}/a"), new),
@@ -115,7 +117,8 @@ def test_agent_follows_new_values_moved_labels_and_new_parameters(node, ssm, pat
     def wait_for_content(file: str, text: str) -> None:
         wait_for(lambda: (tmp_path / file).exists() and (tmp_path / file).read_text() == text, 30, f"the new content of '{file}'")
 
-    flat, first = new_level(), put(ssm, path, Type="SecureString")
+    flat = new_level()
+    first = put(ssm, path, Type="SecureString")
     ssm.label_parameter_version(Name=path, Labels=["live"])
     (tmp_path / "template").write_text(f"{{{{resolve:ssm-secure:{path}:live}}}}")
     files = ["--secret", f"{arn(node, path)}={tmp_path}/newest", "--secret", f"ssm:/{flat}={tmp_path}/later"]

@@ -55,9 +55,11 @@ def test_add_permission_rejects_unsupported_restrictions(node, member):
 
 
 def test_explain_reports_condition_keys_that_are_never_set(node, secret):
-    iam, name = node.client(service="iam"), new_name("")
+    iam = node.client(service="iam")
+    name = new_name("")
     arn = iam.create_user(UserName=name)["User"]["Arn"]
-    absent, present = ["aws:SourceIpp", "aws:SourceVpc", "gitlab.com:ref"], ["aws:SourceIp", "gitlab.com:sub", "kms:ViaService"]
+    absent = ["aws:SourceIpp", "aws:SourceVpc", "gitlab.com:ref"]
+    present = ["aws:SourceIp", "gitlab.com:sub", "kms:ViaService"]
     condition = {"StringEquals": dict.fromkeys(absent + present, "x")}
     document = policy({"Effect": "Deny", "Action": READ, "Resource": "*", "Condition": condition})
     iam.put_user_policy(UserName=name, PolicyName="p", PolicyDocument=document)
@@ -88,7 +90,8 @@ def test_error_names_the_exceeded_policy_limit(node, sm, secret, statements, lim
 
 
 def test_error_names_the_size_limit_that_includes_whitespace(node):
-    iam, name = node.client(service="iam"), new_name("")
+    iam = node.client(service="iam")
+    name = new_name("")
     document = policy({"Effect": "Allow", "Action": READ, "Resource": "*"}) + " " * 100_000
     iam.create_user(UserName=name)
     for inline in "ab":
@@ -102,7 +105,8 @@ def test_error_names_the_size_limit_that_includes_whitespace(node):
 
 
 def test_error_names_the_limit_on_function_permissions(node):
-    function, functions = register(node, FunctionName="many-permissions"), node.client(service="lambda")
+    function = register(node, FunctionName="many-permissions")
+    functions = node.client(service="lambda")
     for number in range(99):
         functions.add_permission(FunctionName=function, StatementId=f"s{number}", Action="lambda:GetFunction", Principal="*")
     with refusal("PolicyLengthExceededException", containing=["100 statements"]):

@@ -24,13 +24,17 @@ class PolicyTarget:
     """
 
     def __init__(self, put: Callable[[str], Any], statement: dict, code: str, sentence: str) -> None:
-        self.put, self.statement, self.code, self.sentence = put, {"Effect": "Allow", **statement}, code, sentence
+        self.put = put
+        self.statement = {"Effect": "Allow", **statement}
+        self.code = code
+        self.sentence = sentence
 
 
 @pytest.fixture
 def targets(node, sm, secret) -> dict[str, PolicyTarget]:
     iam, kms, sts = (node.client(service=service) for service in ("iam", "kms", "sts"))
-    plain, syntax = {"Action": READ, "Resource": "*"}, "Syntax errors in policy. "
+    plain = {"Action": READ, "Resource": "*"}
+    syntax = "Syntax errors in policy. "
     return {
         "managed": PolicyTarget(lambda text: iam.create_policy(PolicyName=new_name(""), PolicyDocument=text), plain, "MalformedPolicyDocument", syntax),
         "session": PolicyTarget(lambda text: sts.get_federation_token(Name="nn", Policy=text), plain, "MalformedPolicyDocument", syntax),
@@ -58,7 +62,8 @@ def test_several_statements_may_have_an_empty_sid(targets):
 
 @pytest.mark.parametrize("action", [f"{READ},DescribeSecret", f"{READ} ", "secretsmanager: GetSecretValue"])
 def test_action_with_a_comma_or_space_is_stored_and_matches_nothing(node, secret, action):
-    somebody, iam = user(node), node.client(service="iam")
+    somebody = user(node)
+    iam = node.client(service="iam")
     inline_policy = {"UserName": somebody.credentials["UserName"], "PolicyName": "odd"}
     iam.put_user_policy(**inline_policy, PolicyDocument=policy({"Effect": "Allow", "Action": action, "Resource": "*"}))
     assert iam.get_user_policy(**inline_policy)["PolicyDocument"]["Statement"][0]["Action"] == action

@@ -20,7 +20,8 @@ ERASE_LINE = "\r\x1b[K"
 
 class Screen:
     def __init__(self, descriptor: int) -> None:
-        self._descriptor, self._shown = descriptor, b""
+        self._descriptor = descriptor
+        self._shown = b""
         os.set_blocking(descriptor, False)
 
     @property
@@ -64,7 +65,9 @@ def node(tmp_path_factory):
 
 
 def test_each_long_command_shows_and_erases_a_progress_line(node, tmp_path):
-    data_dir, snapshot, key = ("--data-dir", node.data), tmp_path / "snapshot", ("--seal-key-file", node.data / "seal.key")
+    data_dir = ("--data-dir", node.data)
+    snapshot = tmp_path / "snapshot"
+    key = ("--seal-key-file", node.data / "seal.key")
     (tmp_path / "secrets.json").write_text(json.dumps({"one": "1", "two": "2"}))
     for words, arguments in (
         ("Importing", ("import", "json", tmp_path / "secrets.json")),

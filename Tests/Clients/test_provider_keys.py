@@ -27,9 +27,12 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("providers", "iam")
 
-DISCOVERY, KEYS = "/.well-known/openid-configuration", "/keys"
-AUDIENCE, SUBJECT = "conclave", "system:serviceaccount:default:app"
-ACCEPTED, REFUSED = "accepted", "InvalidIdentityToken"
+DISCOVERY = "/.well-known/openid-configuration"
+KEYS = "/keys"
+AUDIENCE = "conclave"
+SUBJECT = "system:serviceaccount:default:app"
+ACCEPTED = "accepted"
+REFUSED = "InvalidIdentityToken"
 # Minimum interval between two fetches that unauthenticated requests can trigger on one node.
 FETCH_INTERVAL_SECONDS = 5
 
@@ -60,7 +63,8 @@ class Issuer(Provider):
         return json_reply({}, 503)
 
     def token(self, key: SigningKey | None = None, *, names_key: bool = True, **claims: Any) -> str:
-        key, now = key or self.keys[-1], int(time.time())
+        key = key or self.keys[-1]
+        now = int(time.time())
         usual = {"iss": self.url, "aud": AUDIENCE, "sub": SUBJECT, "iat": now, "exp": now + 600}
         return key.sign({"kid": key.id} if names_key else {}, {**usual, **claims})
 
@@ -69,7 +73,8 @@ class Federation:
     """An issuer that is registered in an account as an OIDC provider, and a role that its tokens can assume."""
 
     def __init__(self, cluster: Cluster, issuer: Issuer) -> None:
-        self.cluster, self.issuer = cluster, issuer
+        self.cluster = cluster
+        self.issuer = issuer
         iam = cluster.nodes[0].client(service="iam")
         self.arn = iam.create_open_id_connect_provider(Url=issuer.url, ClientIDList=[AUDIENCE])["OpenIDConnectProviderArn"]
         statement = {
@@ -161,7 +166,9 @@ def test_only_an_allowed_issuer_is_contacted(platform):
 
 @LONG
 def test_no_call_fails_while_the_provider_rotates_its_keys(platform):
-    issuer, done, results = platform.issuer, threading.Event(), []
+    issuer = platform.issuer
+    done = threading.Event()
+    results = []
     platform.allow()
 
     def job(node: int) -> None:
@@ -208,7 +215,8 @@ def test_forged_tokens_cause_few_fetches_and_do_not_block_a_new_key(platform):
 
 @LONG
 def test_stored_keys_work_during_an_outage_until_the_provider_withdraws_them(platform):
-    issuer, nodes = platform.issuer, platform.cluster.nodes
+    issuer = platform.issuer
+    nodes = platform.cluster.nodes
     old = issuer.token()
     platform.allow("--every", "1s")
     issuer.faults[KEYS] = lambda: json_reply({}, 503)
@@ -216,7 +224,8 @@ def test_stored_keys_work_during_an_outage_until_the_provider_withdraws_them(pla
     assert platform.assume_on_all_nodes(old) == {ACCEPTED}
     assert metrics(platform.cluster.leader())['conclave_provider_fetches_total{result="failed"}'] > 0
 
-    issuer.keys, issuer.faults = [SigningKey()], {}
+    issuer.keys = [SigningKey()]
+    issuer.faults = {}
     wait_for_no_finding(nodes[0], "provider-keys-stale", issuer.url)
     assert platform.listed()[0]["keys"] == [issuer.keys[0].id] and "failure" not in platform.listed()[0]
     assert platform.assume_on_all_nodes(old) == {REFUSED}
@@ -251,14 +260,16 @@ def test_hanging_provider_delays_only_tokens_with_unknown_keys(platform):
     platform.allow()
     issuer.faults[KEYS] = issuer.hang
     with ThreadPoolExecutor(2) as pool:
-        unknown, refresh = pool.submit(platform.assume, issuer.token(SigningKey())), pool.submit(platform.run, "provider", "refresh", issuer.url)
+        unknown = pool.submit(platform.assume, issuer.token(SigningKey()))
+        refresh = pool.submit(platform.run, "provider", "refresh", issuer.url)
         wait_for(lambda: issuer.calls[KEYS] >= 3, 10, "both fetches to hang")
         assert platform.assume(issuer.token()) == ACCEPTED and not unknown.done()
     assert unknown.result() == "IDPCommunicationError" and "within 5 seconds" in refusal(refresh.result())
 
 
 def test_keys_on_another_host_need_that_host_allowed(platform, other_issuer, tmp_path):
-    issuer, both = platform.issuer, tmp_path / "both.pem"
+    issuer = platform.issuer
+    both = tmp_path / "both.pem"
     issuer.document["jwks_uri"] = other_issuer.url + KEYS
     both.write_text(issuer.ca_file.read_text() + other_issuer.ca_file.read_text())
     assert f"add --allow-host {other_issuer.host}" in refusal(platform.run(*platform.allowing("--ca-file", both))) and not other_issuer.calls
@@ -287,11 +298,13 @@ def test_invalid_provider_commands_leave_the_rule_unchanged(platform, other_issu
 
 
 def test_registered_keys_override_fetched_keys_until_removed(platform, other_issuer, tmp_path):
-    issuer, file = platform.issuer, tmp_path / "registered.jwks"
+    issuer = platform.issuer
+    file = tmp_path / "registered.jwks"
     file.write_text(json.dumps(other_issuer.key_set))
     platform.told("access", "provider-keys", platform.arn, file)
     assert platform.allow()["with_registered_keys"] == [platform.arn]
-    registered, fetched = issuer.token(other_issuer.keys[0]), issuer.token()
+    registered = issuer.token(other_issuer.keys[0])
+    fetched = issuer.token()
     assert (platform.assume(registered), platform.assume(fetched), issuer.calls[KEYS]) == (ACCEPTED, REFUSED, 1)
     assert platform.told("access", "provider-keys", platform.arn, "--remove") == {"provider": platform.arn, "keys": [], "keys_fetched": True}
     assert (platform.assume(registered), platform.assume(fetched)) == (REFUSED, ACCEPTED)
@@ -299,7 +312,8 @@ def test_registered_keys_override_fetched_keys_until_removed(platform, other_iss
 
 @LONG
 def test_sign_in_keeps_its_issuer_allowed_while_it_is_in_use(platform, other_issuer):
-    issuer, node = platform.issuer, platform.cluster.nodes[0]
+    issuer = platform.issuer
+    node = platform.cluster.nodes[0]
 
     def enable_arguments(provider: Issuer, *options: object) -> tuple:
         return "sign-in", "enable", "--issuer", provider.url, "--client-id", "c", "--public-client", "--public-url", node.endpoint, *options
@@ -323,7 +337,8 @@ def test_sign_in_keeps_its_issuer_allowed_while_it_is_in_use(platform, other_iss
 
 @LONG
 def test_stored_keys_survive_a_restart_during_an_outage(platform):
-    issuer, node = platform.issuer, platform.cluster.nodes[2]
+    issuer = platform.issuer
+    node = platform.cluster.nodes[2]
     platform.allow()
     issuer.faults[DISCOVERY] = lambda: json_reply({}, 503)
     node.kill()

@@ -69,7 +69,8 @@ def test_writes_to_the_primary_reach_the_replica(regions, home, away, name, valu
     read = away.get_secret_value(SecretId=name)
     assert (read["SecretString"], read["VersionId"], read["VersionStages"]) == (value, made["VersionId"], ["AWSCURRENT"])
     assert read["ARN"] == made["ARN"].replace(HOME, AWAY) and f":{ACCOUNT}:" in read["ARN"]
-    replica, primary = away.describe_secret(SecretId=read["ARN"]), home.describe_secret(SecretId=name)
+    replica = away.describe_secret(SecretId=read["ARN"])
+    primary = home.describe_secret(SecretId=name)
     assert replica["PrimaryRegion"] == primary["PrimaryRegion"] == HOME and "ReplicationStatus" not in replica
     assert (replica["Description"], replica["Tags"], replica["VersionIdsToStages"]) == (primary["Description"], primary["Tags"], primary["VersionIdsToStages"])
 
@@ -196,7 +197,8 @@ def new_key(node: Any) -> tuple[Any, str]:
 
 
 def test_replication_needs_the_kms_keys_of_both_regions_enabled(regions, home, away, name, value):
-    (home_kms, home_key), (away_kms, away_key) = new_key(regions.home), new_key(regions.away)
+    (home_kms, home_key) = new_key(regions.home)
+    (away_kms, away_key) = new_key(regions.away)
     home.create_secret(Name=name, SecretString=value, KmsKeyId=home_key)
     home_kms.disable_key(KeyId=home_key)
     home.replicate_secret_to_regions(SecretId=name, AddReplicaRegions=[{"Region": AWAY, "KmsKeyId": away_key}])
@@ -244,7 +246,8 @@ def test_replicating_a_secret_needs_permission_to_decrypt_it(regions, home, name
 
 
 def test_secret_with_a_cross_account_replica_is_not_overwritten(regions, home, away, name, value):
-    other, primary = neighbour(regions.away), away.create_secret(Name=name, SecretString=value)["ARN"]
+    other = neighbour(regions.away)
+    primary = away.create_secret(Name=name, SecretString=value)["ARN"]
     key = other.kms.create_key(Policy=policy(let(other.arn, "kms:*"), let(ACCOUNT, "kms:Encrypt")))["KeyMetadata"]["Arn"]
     replica = other.sm.create_secret(Name=name, KmsKeyId=key, CrossAccountPrimaryARN=primary)["ARN"]
     away.associate_cross_account_replica(SecretId=name, CrossAccountReplicaARN=replica)
@@ -361,7 +364,8 @@ def test_restored_region_catches_up_and_deletes_nothing(regions, home, away, tmp
 def test_replication_works_with_a_region_on_an_older_release(tmp_path, value):
     regions = Regions(tmp_path, away_binary=previous("--0.8"))
     try:
-        new, old = regions.home.client(), regions.away.client()
+        new = regions.home.client()
+        old = regions.away.client()
         kms, key = new_key(regions.home)
         regions.replicated("ours", value, KmsKeyId=key)
         assert value_of(old, "ours") == value

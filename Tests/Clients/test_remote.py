@@ -86,9 +86,12 @@ def world(tmp_path_factory):
     cluster = Cluster(tmp_path_factory.mktemp("remote"), options=["--snapshot-directory", str(shared)])
     try:
         node = cluster.start().nodes[0]
-        sm, iam, value = node.client(), node.client(service="iam"), new_value()
+        sm = node.client()
+        iam = node.client(service="iam")
+        value = new_value()
         arns = {name: sm.create_secret(Name=name, SecretString=value)["ARN"] for name in ("prod/payments/db", "prod/payments/api", "prod/web")}
-        ann, auditor = create_named_user(node, "Ann", "secretsmanager:*", "kms:Decrypt", "sts:AssumeRole"), create_named_user(node, "auditor")
+        ann = create_named_user(node, "Ann", "secretsmanager:*", "kms:Decrypt", "sts:AssumeRole")
+        auditor = create_named_user(node, "auditor")
         role = iam.create_role(RoleName="Deployer", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT}))["Role"]["Arn"]
         iam.put_role_policy(RoleName="Deployer", PolicyName="read", PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"))
         session = as_somebody(node, ann.credentials, "sts").assume_role(RoleArn=role, RoleSessionName="job")["Credentials"]
@@ -115,7 +118,8 @@ def world(tmp_path_factory):
 
 
 def test_auditor_sees_who_read_a_secret_but_cannot_read_values(world):
-    node, auditor = world.cluster.nodes[2], world.auditor
+    node = world.cluster.nodes[2]
+    auditor = world.auditor
     done = remote(node, auditor, "audit", "search", "--secret", "prod/payments/*", "--action", "get-secret-value", "--since", "yesterday")
     assert done.returncode == 0, done.stderr
     rows = [line.split() for line in done.stdout.splitlines()[1:]]
@@ -144,7 +148,8 @@ def test_auditor_sees_who_read_a_secret_but_cannot_read_values(world):
 @LONG
 @pytest.mark.parametrize("command", ACTION_BY_COMMAND, ids=lambda command: " ".join(command[:3]))
 def test_command_needs_its_permission_and_matches_the_local_output(world, command):
-    node, right = world.node, f"conclave:{ACTION_BY_COMMAND[command]}"
+    node = world.node
+    right = f"conclave:{ACTION_BY_COMMAND[command]}"
     others = {f"conclave:{name}" for name in ACTION_BY_COMMAND.values()} - {right}
     error = refusal(remote(node, user(node, *others, "cloudtrail:*", "conclave:DescribeCluster"), *command))
     assert f"not authorized to perform: {right}" in error
@@ -188,7 +193,8 @@ def test_audit_search_accepts_patterns_and_informal_names(world):
 
 def test_pagination_returns_each_record_once_with_opaque_tokens(world):
     for order in ("oldest", "newest"):
-        query, found = {"action": "GetSecretValue", "order": order, "limit": 1}, []
+        query = {"action": "GetSecretValue", "order": order, "limit": 1}
+        found = []
         page = json.loads(call(world.node, world.auditor, "SearchAuditRecords", query).body)
         token = page["next_token"]
         while True:
@@ -210,7 +216,8 @@ def test_pagination_returns_each_record_once_with_opaque_tokens(world):
 
 
 def test_audit_tail_follows_without_looping_on_its_own_records(world, tmp_path):
-    output, node = tmp_path / "shown", world.node
+    output = tmp_path / "shown"
+    node = world.node
     follower = user(node, "conclave:SearchAuditRecords")
     environment = {**node.client_environment(), **remote_environment(node, follower)}
     with output.open("w") as file, subprocess.Popen([node.binary, "audit", "tail"], stdout=file, env=environment) as tail:
@@ -229,7 +236,9 @@ def test_audit_tail_follows_without_looping_on_its_own_records(world, tmp_path):
 
 
 def test_a_second_account_sees_nothing_of_the_first(world):
-    node, tenant, number = world.node, world.tenant, world.other.arn.split(":")[4]
+    node = world.node
+    tenant = world.tenant
+    number = world.other.arn.split(":")[4]
     reports = {}
     for command in ("status", "cluster status", "region list", "secret usage", "audit cost", "audit verify", "audit export"):
         done = remote(node, tenant, *command.split(), "--format", "json")
@@ -278,7 +287,8 @@ def test_a_second_account_sees_nothing_of_the_first(world):
 
 
 def test_only_the_cluster_account_sees_other_accounts(world):
-    node, explain_command = world.node, ("access", "explain", "--principal", "ann", *READ_FILTER, "--format", "json", "--resource")
+    node = world.node
+    explain_command = ("access", "explain", "--principal", "ann", *READ_FILTER, "--format", "json", "--resource")
     foreign = world.other.sm.describe_secret(SecretId="theirs")["KmsKeyId"]
     world.other.kms.put_key_policy(KeyId=foreign, PolicyName="default", Policy=json.dumps({"Version": "2012-10-17", "Statement": [
         let(world.other.arn, "kms:*"), let(ACCOUNT, "kms:*"), let(world.ann.arn, "kms:Decrypt", Effect="Deny", Sid="TheirStatement")]}))
@@ -333,7 +343,8 @@ def test_denials_can_be_explained_over_the_api(world):
 
 
 def test_expensive_queries_of_one_caller_are_queued_not_rejected(world):
-    node, greedy = world.node, user(world.node, "conclave:*")
+    node = world.node
+    greedy = user(world.node, "conclave:*")
     with ThreadPoolExecutor(11) as pool:
         calls = [pool.submit(call, node, greedy, "SearchAuditRecords", {"limit": 2_000}) for _ in range(11)]
         assert call(node, world.tenant, "GetAuditCost", {}).status == 200
@@ -341,13 +352,15 @@ def test_expensive_queries_of_one_caller_are_queued_not_rejected(world):
 
 
 def test_flags_override_variables_and_data_dir_overrides_endpoint(world, tmp_path):
-    node, command = world.node, ("region", "list")
+    node = world.node
+    command = ("region", "list")
     unauthorized = {**remote_environment(node, user(node)), "CONCLAVE_DATA_DIR": str(node.data)}
     assert conclave(*command, **unauthorized).returncode == 0
     assert "not authorized" in refusal(conclave(*command, "--endpoint-url", node.endpoint, **unauthorized))
     assert "only one of them" in refusal(conclave(*command, "--endpoint-url", node.endpoint, "--data-dir", node.data))
     assert "--endpoint-url" in refusal(conclave(*command))
-    file, key = tmp_path / "credentials", world.auditor.credentials
+    file = tmp_path / "credentials"
+    key = world.auditor.credentials
     file.write_text(f"[audit]\naws_access_key_id = {key['AccessKeyId']}\naws_secret_access_key = {key['SecretAccessKey']}\n")
     file.chmod(0o600)
     assert conclave(*command, "--profile", "audit", AWS_SHARED_CREDENTIALS_FILE=str(file), **unauthorized).returncode == 0

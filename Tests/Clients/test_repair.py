@@ -63,7 +63,8 @@ def verify_results(node):
 
 def test_healthy_cluster_verifies_as_equal_under_load(healthy_cluster):
     cluster, _ = healthy_cluster
-    node, load = cluster.nodes[0], Load(cluster)
+    node = cluster.nodes[0]
+    load = Load(cluster)
     load.goes_on()
     done = verify(node)
     load.end()
@@ -99,7 +100,8 @@ def test_bit_flip_does_not_lift_a_deny_and_is_repaired_at_startup(healthy_cluste
 
 def test_damaged_leader_answers_503_steps_down_and_repairs_itself(healthy_cluster):
     cluster, guarded = healthy_cluster
-    node, pid = cluster.leader(), cluster.leader().pid
+    node = cluster.leader()
+    pid = cluster.leader().pid
     guarded.check(node)
     node.pause()
     hide_resource_policy(node)
@@ -186,7 +188,8 @@ def test_random_damage_at_run_time_never_leaks_a_value_to_a_denied_caller(health
 def test_verification_detects_a_stale_page(healthy_cluster):
     cluster, guarded = healthy_cluster
     leader, (node, _) = cluster.leader_and_others()
-    name, client = new_name(), node.client()
+    name = new_name()
+    client = node.client()
     client.create_secret(Name=name, SecretString="a")
     client.describe_secret(SecretId=name)
     before = StateFile(node.data)
@@ -194,7 +197,8 @@ def test_verification_detects_a_stale_page(healthy_cluster):
     assert verify(node).returncode == 0
     node.pause()
     now = StateFile(node.data)
-    old, page = before.rows["values"][-1].page, now.rows["values"][-1].page
+    old = before.rows["values"][-1].page
+    page = now.rows["values"][-1].page
     # Simulate a lost write: the page has the right page number, but older rows.
     now.write(page * PAGE_BYTES + 8, before.content[old * PAGE_BYTES + 8:(old + 1) * PAGE_BYTES])
     node.resume()
@@ -228,7 +232,8 @@ def test_two_damaged_nodes_repair_from_the_intact_one_without_a_quorum(healthy_c
 def test_recurring_damage_keeps_the_node_out_until_the_operator_picks_a_source(healthy_cluster):
     cluster, guarded = healthy_cluster
     leader, (node, _) = cluster.leader_and_others()
-    number, source = cluster.number(node), cluster.number(leader)
+    number = cluster.number(node)
+    source = cluster.number(leader)
     for waits in (True, False):
         assert node.stop() == 0
         hide_resource_policy(node)
@@ -321,7 +326,8 @@ def test_damaged_majority_does_not_overwrite_the_intact_node_during_an_upgrade(t
     cluster = Cluster(tmp_path, binary=previous("--last"), options=WATCHED)
     try:
         good, *bad = cluster.start().nodes
-        guarded, number = fill(good), cluster.number(good)
+        guarded = fill(good)
+        number = cluster.number(good)
         for node in cluster.nodes:
             guarded.check(node)
         for node in cluster.nodes:

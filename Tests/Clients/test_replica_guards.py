@@ -105,7 +105,8 @@ def version_ids(node: Node, name: str) -> set[str]:
     pytest.param([ALLOW_ALL], "secretsmanager:PutSecretValue", id="its policy denies writes"),
 ])
 def test_forced_replica_needs_permission_to_overwrite_the_existing_secret(regions, name, own, theirs):
-    away, caller = regions.away.client(), user_with_policy(regions.home, *own)
+    away = regions.away.client()
+    caller = user_with_policy(regions.home, *own)
     away.create_secret(Name=name, SecretString="theirs", Tags=[{"Key": "tier", "Value": "gold"}])
     if theirs:
         wait_for(lambda: outcome(as_somebody(regions.away, caller.credentials).list_secrets) == "ok", ARRIVES_SECONDS, "the user to arrive")
@@ -125,7 +126,8 @@ def test_forced_replica_needs_no_extra_permission_if_the_name_is_free(regions, n
 
 
 def test_forced_replica_honors_the_session_policy_of_its_caller(regions, name):
-    iam, role = regions.home.client(service="iam"), new_name("role")
+    iam = regions.home.client(service="iam")
+    role = new_name("role")
     trust = policy({"Effect": "Allow", "Principal": {"AWS": ACCOUNT}, "Action": "sts:AssumeRole"})
     arn = iam.create_role(RoleName=role, AssumeRolePolicyDocument=trust)["Role"]["Arn"]
     iam.put_role_policy(RoleName=role, PolicyName="own", PolicyDocument=policy(ALLOW_ALL))
@@ -158,7 +160,8 @@ def test_pending_forced_replica_fails_once_the_callers_key_is_deactivated(region
 
 @LONG
 def test_overwritten_secret_is_restorable_after_replica_removal_and_key_rotation(separate_regions, name):
-    away, caller = separate_regions.away.client(), user_with_policy(separate_regions.home, ALLOW_ALL)
+    away = separate_regions.away.client()
+    caller = user_with_policy(separate_regions.home, ALLOW_ALL)
     first = away.create_secret(Name=name, SecretString="0", Description="theirs", Tags=[{"Key": "a", "Value": "b"}])
     for number in range(1, 4):
         away.put_secret_value(SecretId=name, SecretString=str(number))
@@ -197,7 +200,8 @@ def test_only_root_can_overwrite_in_a_region_on_an_older_release(mixed_releases,
 
 @LONG
 def test_region_on_an_older_release_cannot_overwrite_a_secret_with_a_deny(mixed_releases):
-    new, old = mixed_releases.home.client(), mixed_releases.away.client()
+    new = mixed_releases.home.client()
+    old = mixed_releases.away.client()
     statements = {"open": let(ACCOUNT, "secretsmanager:GetSecretValue"), "guarded": deny("secretsmanager:DeleteSecret", Principal="*")}
     for name, statement in statements.items():
         new.create_secret(Name=name, SecretString="ours")
@@ -229,9 +233,12 @@ def test_callers_own_policies_decide_an_overwrite_while_an_upgrade_is_held(mixed
 @pytest.mark.parametrize("size", [10, 60_000], ids=["one batch", "several batches"])
 @pytest.mark.parametrize("side", ["home", "away"])
 def test_a_revocation_reaches_a_replica_whose_value_is_stuck(regions, name, side, size):
-    home, away, reader = regions.home.client(), regions.away.client(), user(regions.home)
+    home = regions.home.client()
+    away = regions.away.client()
+    reader = user(regions.home)
     node = getattr(regions, side)
-    key, kms = make_key(node), node.client(service="kms")
+    key = make_key(node)
+    kms = node.client(service="kms")
     home.create_secret(
         Name=name, SecretString="old", Tags=[{"Key": "team", "Value": "red"}], **({"KmsKeyId": key} if side == "home" else {}),
         AddReplicaRegions=[{"Region": AWAY, **({"KmsKeyId": key} if side == "away" else {})}])
@@ -339,7 +346,8 @@ def test_rejoin_does_exactly_what_its_plan_listed(separate_regions, name):
     stale = conclave("region", *rejoin, "--accept-data-loss", "--plan", earlier, "--data-dir", separate_regions.home.data)
     assert "not the one that you agreed to" in refusal(stale)
 
-    plan, text = separate_regions.ask(separate_regions.home, *rejoin), separate_regions.operate(separate_regions.home, *rejoin)
+    plan = separate_regions.ask(separate_regions.home, *rejoin)
+    text = separate_regions.operate(separate_regions.home, *rejoin)
     assert [row["removed_versions"] for row in plan["secrets"] if row["name"] == name] == [list(values)]
     assert all(version in text for version in values) and plan["plan"] in text
     assert json.loads(separate_regions.operate(separate_regions.home, *rejoin, "--accept-data-loss", "--plan", plan["plan"], "--format", "json"))["is_done"]

@@ -47,7 +47,8 @@ def visible_state(client: Any, name: str) -> dict:
 
 def test_deleted_secret_is_restored_completely(own_node: Node, snapshot: Path) -> None:
     client = own_node.client()
-    before, arn = visible_state(client, "db"), client.describe_secret(SecretId="db")["ARN"]
+    before = visible_state(client, "db")
+    arn = client.describe_secret(SecretId="db")["ARN"]
     client.delete_secret(SecretId="db", ForceDeleteWithoutRecovery=True)
 
     done = restore(own_node, "db", snapshot, "--format", "json")

@@ -109,11 +109,13 @@ def test_an_expired_parameter_can_be_read_from_a_restored_cluster(make_node, res
 @pytest.mark.timeout(300)
 @pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
 def test_overdue_deletions_wait_for_the_resume_and_seven_more_days(own_node, restore):
-    overdue, rescued = schedule_deletions(own_node, "overdue"), schedule_deletions(own_node, "rescued")
+    overdue = schedule_deletions(own_node, "overdue")
+    rescued = schedule_deletions(own_node, "rescued")
     # The task that deletes keys also rotates them, so this key's rotation shows that the task has run.
     rotating = call(own_node, "kms", "CreateKey")["KeyMetadata"]["Arn"]
     call(own_node, "kms", "EnableKeyRotation", KeyId=rotating, RotationPeriodInDays=90)
-    copy, all_kinds = restore(own_node), set(overdue)
+    copy = restore(own_node)
+    all_kinds = set(overdue)
     own_node.stop()
     launch(copy)
 

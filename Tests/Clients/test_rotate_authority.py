@@ -31,7 +31,8 @@ from support.waiting import wait_for
 from support.wire import tls_context
 
 pytestmark = [pytest.mark.about("kernel"), pytest.mark.timeout(400)]
-PEER_ALPN, REGION_ALPN = "conclave-peer/1", "conclave-region/1"
+PEER_ALPN = "conclave-peer/1"
+REGION_ALPN = "conclave-region/1"
 
 
 @pytest.fixture
@@ -102,7 +103,12 @@ def export_peer_credential(node: Node) -> Path:
     def field() -> bytes:
         return file.read(int.from_bytes(file.read(4), "big"))
 
-    _, _, _, certificate, _, sealed = field(), field(), file.read(8), field(), field(), field()
+    _ = field()
+    _ = field()
+    _ = file.read(8)
+    certificate = field()
+    _ = field()
+    sealed = field()
     term = int.from_bytes(sealed[1:5], "big")
     path = node.directory / "credential.pem"
     path.touch(0o600)
@@ -113,7 +119,8 @@ def export_peer_credential(node: Node) -> Path:
 def accepts_certificate(node: Node, shown: Path, protocol: str) -> bool:
     """Returns whether the node's peer listener accepts the client certificate in the file `shown`."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
     context.load_cert_chain(shown)
     context.set_alpn_protocols([protocol])
     host, _, port = node.peer_address.rpartition(":")
@@ -141,7 +148,9 @@ def load_without_retries(nodes: list[Node], bundle: Path) -> Iterator[None]:
         while not is_over.is_set():
             connections += 1
             with node.connect(context=tls_context(str(bundle)), timeout=60) as connection:
-                name, value, is_written = new_name(), new_value(), False
+                name = new_name()
+                value = new_value()
+                is_written = False
                 while not is_over.wait(0.02):
                     if is_written:
                         answer = connection.exchange(node.sign("GetSecretValue", {"SecretId": name}).render())
@@ -171,7 +180,8 @@ def test_old_snapshot_yields_no_valid_credentials_after_seals_keys_and_ca_are_re
     snapshot = OldSnapshot(production, tmp_path / "old")
     try:
         copy = snapshot.restore().start()
-        session, certificate = snapshot.root_session(time.time(), time.time() + 3_600), export_peer_credential(copy)
+        session = snapshot.root_session(time.time(), time.time() + 3_600)
+        certificate = export_peer_credential(copy)
 
         def old_credentials_work() -> list[bool]:
             return [is_accepted(production, session), accepts_certificate(production, certificate, PEER_ALPN), is_trusted(copy, production.ca_file)]
@@ -190,7 +200,8 @@ def test_ca_rotation_fails_no_request_and_locks_out_a_restored_copy(cluster, tmp
     first, second, _ = cluster.nodes
     copy = restore_copy(first, tmp_path / "copy")
     copy_credential = export_peer_credential(copy)
-    old, bundle = shutil.copy(first.ca_file, tmp_path / "old.pem"), shutil.copy(first.ca_file, tmp_path / "bundle.pem")
+    old = shutil.copy(first.ca_file, tmp_path / "old.pem")
+    bundle = shutil.copy(first.ca_file, tmp_path / "bundle.pem")
     assert all(accepts_certificate(node, copy_credential, PEER_ALPN) for node in cluster.nodes)
     assert "no rotation" in rotate_error(first, "--finish")
 
@@ -254,7 +265,8 @@ def test_ca_rotation_waits_for_a_stopped_node_and_survives_a_leader_crash(cluste
 
 @LONG
 def test_paired_region_trusts_the_new_ca_and_rejects_a_restored_copy(regions, tmp_path, value):
-    home, away = regions.home, regions.away
+    home = regions.home
+    away = regions.away
     regions.replicated("before", value)
     copy = restore_copy(home, tmp_path / "copy")
     copy_credential = export_peer_credential(copy)

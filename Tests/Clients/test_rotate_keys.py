@@ -61,7 +61,9 @@ def read(client: Any, name: str) -> str:
 
 def count_values(node: Node, prefix: str) -> int:
     """Reads every secret with that name prefix, and returns how many values were read."""
-    client, query, count = node.client(), {"Filters": [{"Key": "name", "Values": [prefix]}]}, 0
+    client = node.client()
+    query = {"Filters": [{"Key": "name", "Values": [prefix]}]}
+    count = 0
     while True:
         page = client.batch_get_secret_value(**query)
         count += len(page["SecretValues"])
@@ -80,7 +82,9 @@ def test_data_and_credentials_still_work_after_key_rotation(make_node, tmp_path)
     puts = [{"SecretId": "versions", "SecretString": new_value(), "ClientRequestToken": new_token()} for _ in range(4)]
     for put in puts:
         client.put_secret_value(**put)
-    expected, page, old = all_secrets(client), client.list_secrets(MaxResults=1), Keys(node.data)
+    expected = all_secrets(client)
+    page = client.list_secrets(MaxResults=1)
+    old = Keys(node.data)
     operate(node, "operator", "snapshot", "save", tmp_path / "before")
 
     assert "destroyed the old ones" in rotate(node)
@@ -114,7 +118,8 @@ def test_data_and_credentials_still_work_after_key_rotation(make_node, tmp_path)
 
 
 def test_data_of_the_first_release_can_be_rekeyed_after_the_upgrade(tmp_path):
-    recorded, node = unpack(min(FIXTURES.glob("*.tar.xz")), tmp_path), Node(tmp_path)
+    recorded = unpack(min(FIXTURES.glob("*.tar.xz")), tmp_path)
+    node = Node(tmp_path)
     node.secret_access_key = (tmp_path / "access-key").read_text()
     operate(node, "cluster", "upgrade", "--hold")
     try:
@@ -176,7 +181,8 @@ def test_key_rotation_survives_a_leader_crash_and_joins_during_the_rewrap(cluste
 @LONG
 def test_lost_node_blocks_the_rotation_until_a_survivor_recovers(cluster, tmp_path):
     leader, (survivor, lost) = cluster.leader_and_others()
-    value, number = new_value(), cluster.number(lost)
+    value = new_value()
+    number = cluster.number(lost)
     leader.client().create_secret(Name="kept", SecretString=value)
     lost.kill()
     # Simulates a command that reads the keyring just before the rotation, and contacts the node just after it begins.
@@ -206,7 +212,9 @@ def test_replication_continues_through_key_rotation(tmp_path):
         regions.replicated("before", "a")
         # The second version of this secret stays undelivered during both key rotations, because the replica's KMS key
         # is disabled.
-        home, kms, key = regions.home.client(), regions.away.client(service="kms"), make_key(regions.away)
+        home = regions.home.client()
+        kms = regions.away.client(service="kms")
+        key = make_key(regions.away)
         home.create_secret(Name="own", SecretString="a", AddReplicaRegions=[{"Region": AWAY, "KmsKeyId": key}])
         regions.wait_for_status("own", "InSync")
         kms.disable_key(KeyId=key)

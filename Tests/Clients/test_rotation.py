@@ -151,13 +151,16 @@ def test_invalid_schedule_changes_nothing(sm, secret, name, function, expression
 def test_replica_follows_rotations_but_cannot_rotate_itself(tmp_path, name, value):
     regions = Regions(tmp_path)
     try:
-        home, away, function = regions.home.client(), regions.away.client(), register(regions.home)
+        home = regions.home.client()
+        away = regions.away.client()
+        function = register(regions.home)
         home.create_secret(Name=name, SecretString="old", AddReplicaRegions=[{"Region": AWAY}])
         regions.wait_for_status(name, "InSync")
         home.rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 1})
         run_steps(regions.home, function, value)
         wait_for(lambda: away.get_secret_value(SecretId=name)["SecretString"] == value, ARRIVES_SECONDS, "the new value")
-        primary, replica = home.describe_secret(SecretId=name), away.describe_secret(SecretId=name)
+        primary = home.describe_secret(SecretId=name)
+        replica = away.describe_secret(SecretId=name)
         assert all(primary[member] == replica[member] for member in ("RotationEnabled", "RotationRules", "LastRotatedDate"))
         assert "NextTryDate" not in rotation(regions.away, name)
         for change in (away.rotate_secret, away.cancel_rotate_secret):

@@ -28,7 +28,10 @@ class StalledRotation:
     """
 
     def __init__(self, node: Any, function: str, at: str, *, first: str = "first", new: str = "new") -> None:
-        self.node, self.client, self.name, self.function = node, node.client(), new_name(), function
+        self.node = node
+        self.client = node.client()
+        self.name = new_name()
+        self.function = function
         self.current = self.client.create_secret(Name=self.name, SecretString=first)["VersionId"]
         self.token = self.client.rotate_secret(SecretId=self.name, RotationLambdaARN=function)["VersionId"]
         for _ in STEPS[:STEPS.index(at)]:
@@ -143,7 +146,8 @@ def test_single_user_check_uses_the_password_that_the_database_has(own_node: Nod
 
 
 def test_denial_explains_the_restrictions_on_rotation_functions(node: Any, sm: Any, secret: dict, name: str) -> None:
-    function, key = register(node, Role=make_role(node, "*")), node.client(service="kms").create_key()["KeyMetadata"]["Arn"]
+    function = register(node, Role=make_role(node, "*"))
+    key = node.client(service="kms").create_key()["KeyMetadata"]["Arn"]
     sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
     turn = Turn(node, function)
     with refusal("AccessDeniedException", containing=["because a rotation function may read secrets, and change only the one that it rotates"]):
@@ -170,7 +174,8 @@ MASKING_CASES = [
 
 
 def test_errors_mask_secret_values_and_keep_other_words(node: Any, sm: Any) -> None:
-    function, shown = register(node), []
+    function = register(node)
+    shown = []
     for value, error, _ in MASKING_CASES:
         name = sm.create_secret(Name=new_name(), SecretString=value)["Name"]
         version = call(node, "TestRotation", SecretId=name, FunctionName=function)["VersionId"]

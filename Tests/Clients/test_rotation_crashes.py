@@ -42,7 +42,8 @@ def test_each_step_runs_once_when_the_leader_is_killed(cluster: Cluster, name: s
     """With "before", the leader dies while the step waits for a runner. With "after", it dies when the step's work is
     done but not yet reported.
     """
-    sm, function = cluster.client(), register(cluster.leader(), Timeout=120)
+    sm = cluster.client()
+    function = register(cluster.leader(), Timeout=120)
     old = sm.create_secret(Name=name, SecretString="old")["VersionId"]
     token = sm.rotate_secret(SecretId=name, RotationLambdaARN=function)["VersionId"]
     for step in STEPS:
@@ -62,8 +63,10 @@ def test_each_step_runs_once_when_the_leader_is_killed(cluster: Cluster, name: s
 @pytest.mark.timeout(900)
 @LONG
 def test_each_secret_rotates_once_per_period_across_three_leader_changes(cluster: Cluster, tmp_path) -> None:
-    count, period = 1_000, 60
-    function, names = register(cluster.leader()), [f"periodic/{number}" for number in range(count)]
+    count = 1_000
+    period = 60
+    function = register(cluster.leader())
+    names = [f"periodic/{number}" for number in range(count)]
 
     def prepare(name: str) -> None:
         assert cluster.call("CreateSecret", {"Name": name, "SecretString": "first", "ClientRequestToken": new_token()}).status == 200
@@ -71,7 +74,8 @@ def test_each_secret_rotates_once_per_period_across_three_leader_changes(cluster
         assert cluster.call("RotateSecret", {**members, "ClientRequestToken": new_token()}).status == 200
 
     def last_periods() -> list[int]:
-        found, page = [], {"NextToken": None}
+        found = []
+        page = {"NextToken": None}
         while "NextToken" in page:
             page = call(cluster, "ListRotations", NextToken=page["NextToken"])
             found += [int(one.get("LastRotatedDate", 0) // period) for one in page["Rotations"] if one["Name"].startswith("periodic/")]

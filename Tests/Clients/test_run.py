@@ -63,7 +63,8 @@ def one(node: Node) -> list[str]:
 
 
 def test_every_reference_form_resolves(node: Node, sm: Any, name: str) -> None:
-    old, new = new_value(), new_value(" ü\n'\"$HOME = {{secret:x}}\n")
+    old = new_value()
+    new = new_value(" ü\n'\"$HOME = {{secret:x}}\n")
     first = sm.create_secret(Name=name, SecretString=json.dumps({"password": old}))
     sm.put_secret_value(SecretId=name, SecretString=json.dumps({"password": new, "port": 5432}))
     arn = first["ARN"]
@@ -123,7 +124,8 @@ def test_credentials_file_path_is_hidden_from_the_program(node: Node, one: list,
 
 
 def test_env_file_of_plain_values_is_not_echoed_and_only_its_first_value_is_sent(own_node: Node, tmp_path: Path) -> None:
-    first, second = new_value(), new_value()
+    first = new_value()
+    second = new_value()
     (tmp_path / ".env").write_text(f"# values\nA={first}\nB={second}\n")
     error = startup_error(own_node, "--env-file", tmp_path / ".env")
     assert "for A in line 2 of" in error and "ResourceNotFoundException" in error
@@ -159,7 +161,8 @@ def test_oversized_environment_is_refused(node: Node, sm: Any) -> None:
 
 
 def test_one_denied_secret_under_a_prefix_prevents_the_start(node: Node, sm: Any, name: str) -> None:
-    iam, user = node.client(service="iam"), new_name("run-")
+    iam = node.client(service="iam")
+    user = new_name("run-")
     iam.create_user(UserName=user)
     for action, below in (("DescribeSecret", "*"), ("GetSecretValue", "open-*")):
         policy = document(f"secretsmanager:{action}", Resource=node.arn(f"{name}/{below}"))

@@ -88,7 +88,9 @@ def test_sigterm_during_a_restart_cancels_the_restart(node: Node, sm: Any, name:
 
 
 def test_replaced_credentials_file_is_picked_up(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
-    iam, user, file = node.client(service="iam"), new_name("run-"), tmp_path / "keys"
+    iam = node.client(service="iam")
+    user = new_name("run-")
+    file = tmp_path / "keys"
     iam.create_user(UserName=user)
     iam.put_user_policy(UserName=user, PolicyName="read", PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"))
     file.touch(0o600)

@@ -68,7 +68,8 @@ def test_a_generated_password_follows_the_rules(account: Account) -> None:
 
 
 def test_repeated_step_keeps_the_pending_password(account: Account) -> None:
-    secret, function = store_secret(account, new_value()), account.function("conclave.generated")
+    secret = store_secret(account, new_value())
+    function = account.function("conclave.generated")
     version = account.secrets.put_secret_value(SecretId=secret, SecretString="made before", VersionStages=["AWSPENDING"])["VersionId"]
     account.secrets.rotate_secret(SecretId=secret, RotationLambdaARN=function, ClientRequestToken=version)
     wait_for_event(account.node, secret, version, "succeeded")
@@ -76,7 +77,8 @@ def test_repeated_step_keeps_the_pending_password(account: Account) -> None:
 
 
 def test_json_key_replaces_one_member_and_preserves_the_rest(account: Account) -> None:
-    before, after = '{"z":1.50,"token":', ',"a":[null,{"é":"\\""}]}'
+    before = '{"z":1.50,"token":'
+    after = ',"a":[null,{"é":"\\""}]}'
     text = rotate_and_wait(account, store_secret(account, f'{before}"old"{after}'), account.function("conclave.generated", JSON_KEY="token"))["SecretString"]
     facts = text.startswith(before), text.endswith(after), len(json.loads(text)["token"])
     assert facts == (True, True, 32)
@@ -92,7 +94,8 @@ def test_json_key_replaces_one_member_and_preserves_the_rest(account: Account) -
     ("mysql-alternating-users", '{"host":"","username":"name_of_twenty_seven_letter","password":"","masterarn":""}', {}, "32 characters"),
 ])
 def test_invalid_configuration_fails_the_step_with_the_cause(account: Account, handler: str, value: str, variables: dict, words: str) -> None:
-    secret, function = store_secret(account, value), account.function(f"conclave.{handler}", **variables)
+    secret = store_secret(account, value)
+    function = account.function(f"conclave.{handler}", **variables)
     assert words in wait_for_event(account.node, secret, rotate(account, secret, function), "stepFailed")["Detail"]
 
 
@@ -120,7 +123,8 @@ def endpoint(authority: Authority, answer: Callable[[Any], Any] = lambda _: (200
     context.verify_mode = ssl.CERT_REQUIRED if mutual else ssl.CERT_NONE
     with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
         server.socket = context.wrap_socket(server.socket, server_side=True)
-        server.url, server.requests = f"https://127.0.0.1:{server.server_port}", []
+        server.url = f"https://127.0.0.1:{server.server_port}"
+        server.requests = []
         threading.Thread(target=server.serve_forever, args=[0.02], daemon=True).start()
         try:
             yield server
@@ -147,7 +151,8 @@ def test_an_event_is_posted_and_signed(account: Account, authority: Authority) -
 def test_endpoint_can_rotate_with_the_credentials_it_receives(account: Account, authority: Authority) -> None:
     def step(request: Any) -> tuple:
         event = json.loads(request.body)
-        secret, version = event["SecretId"], event["ClientRequestToken"]
+        secret = event["SecretId"]
+        version = event["ClientRequestToken"]
         client = account.node.client(**{
             f"aws_{name}": request.headers["conclave-" + name.replace("_", "-")] for name in ("access_key_id", "secret_access_key", "session_token")})
         if event["Step"] == "createSecret":
@@ -204,7 +209,8 @@ def test_disallowed_or_untrusted_endpoint_gets_no_event(account: Account, tmp_pa
 
 
 def test_runner_respects_its_concurrency_and_drains_before_stopping(own_node: Node, authority: Authority, tmp_path: Path) -> None:
-    account, release = Account(own_node), threading.Event()
+    account = Account(own_node)
+    release = threading.Event()
     options = "--trust-file", authority.file, "--allow-url-host", "127.0.0.1", "--concurrency", 2, "--shutdown-grace-seconds", 50
     with endpoint(authority, lambda _: release.wait(60) and (200, "1")) as server, ThreadPoolExecutor(3) as pool:
         function = url_function(account, server.url)
@@ -227,7 +233,8 @@ def test_invocation_claimed_in_a_lost_response_is_delivered_by_the_next_node(own
         lost.extend(one["Id"] for one in json.loads(answer.body)["Invocations"])
         return None if lost else drop_response(request)
 
-    account, lost = Account(own_node), []
+    account = Account(own_node)
+    lost = []
     (tmp_path / "both.pem").write_text(authority.file.read_text() + Path(own_node.ca_file).read_text())
     with endpoint(authority, drop_response) as dying, endpoint(authority, lambda _: (503, "")) as busy:
         nodes = ",".join((busy.url, dying.url, own_node.endpoint))

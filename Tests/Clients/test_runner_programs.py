@@ -194,7 +194,8 @@ def test_malicious_zips_cannot_touch_files_outside(account: Account, tmp_path: P
 
 def test_zip_with_unzip_warnings_is_refused_with_the_cause(account: Account) -> None:
     def single_file_zip(name: str, system: int = 3, method: int = zipfile.ZIP_STORED) -> bytes:
-        content, entry = io.BytesIO(), zipfile.ZipInfo(name)
+        content = io.BytesIO()
+        entry = zipfile.ZipInfo(name)
         entry.create_system = system
         with zipfile.ZipFile(content, "w") as archive:
             archive.writestr(entry, "x" * 50, method)

@@ -92,7 +92,8 @@ def saver(shared_saver: Saver) -> Iterator[Saver]:
 
 @LONG
 def test_snapshots_are_uploaded_in_parts_read_back_drilled_and_pruned(saver: Saver) -> None:
-    store, first = saver.store, saver.names()[0]
+    store = saver.store
+    first = saver.names()[0]
     foreign = [f"{PREFIX}/notes.txt", f"{PREFIX}/{first}.bak", f"{PREFIX}/below/{first}", f"{PREFIX}-other/{first}"]
     for key in foreign:
         store.client.put_object(Bucket=saver.bucket, Key=key, Body=b"somebody else's")
@@ -141,7 +142,8 @@ def test_one_secret_can_be_restored_from_s3(saver: Saver) -> None:
 
 
 def test_web_identity_works_without_an_access_key(make_node: Callable[..., Node], store: Store, gate: S3Proxy, tmp_path: Path) -> None:
-    bucket, token = store.new_bucket(), tmp_path / "token"
+    bucket = store.new_bucket()
+    token = tmp_path / "token"
     token.write_text(store.provider.token())
     node = make_node(options=["--snapshot-url", f"s3://{bucket}", *gate.place])
     node.start(environment={"AWS_ROLE_ARN": ROLE, "AWS_WEB_IDENTITY_TOKEN_FILE": str(token)})
@@ -160,7 +162,8 @@ def test_web_identity_works_without_an_access_key(make_node: Callable[..., Node]
 
 # ---------------------------------------------------------------- stores with special requirements
 
-ENCRYPTION, KMS_KEY = "x-amz-server-side-encryption", "arn:aws:kms:us-east-1:123456789012:alias/backups"
+ENCRYPTION = "x-amz-server-side-encryption"
+KMS_KEY = "arn:aws:kms:us-east-1:123456789012:alias/backups"
 
 
 def save_and_archive(node: Node, store: Store, bucket: str, options: list[str], **start: Any) -> None:
@@ -194,7 +197,8 @@ def test_only_requests_that_create_an_object_ask_for_encryption(
 
 @LONG
 def test_endpoint_url_may_have_a_path(make_node: Callable[..., Node], store: Store, gate: S3Proxy) -> None:
-    bucket, path = store.new_bucket(), "/storage/v1/s3"
+    bucket = store.new_bucket()
+    path = "/storage/v1/s3"
     gate.weather = lambda request: request.forward_to(request.target.removeprefix(path))
     save_and_archive(make_node(), store, bucket, ["--s3-endpoint-url", f"{gate.url}{path}/", *gate.flags[2:]])
     assert all(request.target.startswith(f"{path}/{bucket}") for request in gate.seen)
@@ -207,7 +211,8 @@ def test_virtual_addressing_names_the_bucket_in_the_host(
 ) -> None:
     if not can_change_hosts():
         pytest.skip("names for one process need root")
-    bucket, hosts = store.new_bucket(), tmp_path / "hosts"
+    bucket = store.new_bucket()
+    hosts = tmp_path / "hosts"
     hosts.write_text(f"127.0.0.1 localhost {bucket}.localhost\n")
     monkeypatch.setattr(store, "certificate", store.authority.issue("virtual", hosts=f"DNS:{bucket}.localhost"))
     gate = S3Proxy(store)
@@ -313,7 +318,8 @@ def test_a_completion_that_fails_after_status_200_is_retried(saver: Saver, reply
     (400, "KMS.DisabledException"), pytest.param(403, "InvalidObjectState", marks=LONG), pytest.param(403, "AccessDenied", marks=LONG),
 ])
 def test_an_unreadable_snapshot_does_not_stop_later_ones(saver: Saver, status: int, code: str) -> None:
-    last, logged = saver.names()[-1], len(saver.node.log.read_text())
+    last = saver.names()[-1]
+    logged = len(saver.node.log.read_text())
     new = saver.save(only_for("GetObject", lambda request: error(status, code) if last in request.target else request.forward()))
     assert saver.names() == [last, new]
     warnings = [line for line in saver.node.log.read_text()[logged:].splitlines() if '"level":"warning"' in line and code in line]
@@ -333,7 +339,9 @@ def test_undeletable_snapshot_does_not_block_pruning_of_others(saver: Saver) -> 
 
 @LONG
 def test_the_upload_of_a_killed_node_is_aborted_by_the_next_save(saver: Saver) -> None:
-    before, is_killed, foreign = saver.names(), threading.Event(), f"{PREFIX}/conclave-ffffffff-1-20200101T000000Z.snapshot"
+    before = saver.names()
+    is_killed = threading.Event()
+    foreign = f"{PREFIX}/conclave-ffffffff-1-20200101T000000Z.snapshot"
     upload = saver.store.client.create_multipart_upload(Bucket=saver.bucket, Key=foreign)
 
     def kill(request: Request) -> Reply | None:
@@ -382,7 +390,9 @@ def test_failed_download_leaves_no_files(saver: Saver, tmp_path: Path) -> None:
 
 @LONG
 def test_hanging_store_blocks_neither_clients_nor_shutdown(saver: Saver) -> None:
-    before, is_hanging, is_over = saver.names(), threading.Event(), threading.Event()
+    before = saver.names()
+    is_hanging = threading.Event()
+    is_over = threading.Event()
 
     def hang(_: Request) -> None:
         is_hanging.set()
@@ -411,7 +421,8 @@ def test_hanging_store_blocks_neither_clients_nor_shutdown(saver: Saver) -> None
 
 
 def test_snapshot_commands_report_the_cause_of_s3_errors(store: Store, gate: S3Proxy, tmp_path: Path) -> None:
-    bucket, key = store.new_bucket(), tmp_path / "seal.key"
+    bucket = store.new_bucket()
+    key = tmp_path / "seal.key"
     key.write_bytes(os.urandom(32))
     key.chmod(0o600)
     for cluster in ("aaaaaaaa", "bbbbbbbb"):
@@ -492,7 +503,8 @@ def test_archive_gets_every_record_across_an_outage_and_a_shutdown(
 
 @LONG
 def test_write_once_archive_continues_after_a_lost_response(make_node: Callable[..., Node], store: Store, gate: S3Proxy) -> None:
-    bucket, stored = store.new_bucket(), set()
+    bucket = store.new_bucket()
+    stored = set()
 
     def write_once(request: Request) -> Reply | None:
         if request.target in stored:
@@ -515,7 +527,8 @@ def test_write_once_archive_continues_after_a_lost_response(make_node: Callable[
 
 @LONG
 def test_failing_archive_raises_a_finding_and_the_backlog_is_sent_in_batches(make_node: Callable[..., Node], store: Store, gate: S3Proxy) -> None:
-    node, bucket = make_node(options=WATCHED).start(), "created-later"
+    node = make_node(options=WATCHED).start()
+    bucket = "created-later"
     call_many(node, "GetRandomPassword", 12_000, lambda _: {})
     node.stop()
     options = ["--audit-archive-url", f"s3://{bucket}", *gate.flags]
@@ -587,7 +600,8 @@ def test_new_leader_continues_backups_and_a_store_outage_raises_a_finding(seawee
 @pytest.mark.timeout(7_200)
 def test_a_million_secrets_stream_in_bounded_memory(make_node: Callable[..., Node], seaweed: SeaweedFS) -> None:
     """Set CONCLAVE_LONG_SECRETS to use a different number of secrets."""
-    count, bucket = int(os.environ.get("CONCLAVE_LONG_SECRETS", 1_000_000)), seaweed.new_bucket()
+    count = int(os.environ.get("CONCLAVE_LONG_SECRETS", 1_000_000))
+    bucket = seaweed.new_bucket()
     node = make_node(log_level="info", options=["--audit", "false", "--snapshot-url", f"s3://{bucket}", *direct_flags(seaweed)])
     node.start()
     call_many(node, "CreateSecret", count, lambda n: {"Name": f"many/{n:07}", "ClientRequestToken": new_token(), "SecretString": f"{n:0256}"})
@@ -608,7 +622,8 @@ def test_a_million_secrets_stream_in_bounded_memory(make_node: Callable[..., Nod
         return max(samples) - before
 
     began = time.monotonic()
-    saving, seconds = growth_until("saved a snapshot and read it back"), time.monotonic() - began
+    saving = growth_until("saved a snapshot and read it back")
+    seconds = time.monotonic() - began
     drilling = growth_until("restored the newest snapshot as a test")
     [saved] = snapshot("list", "--data-dir", node.data)["snapshots"]
     print(f"{count} secrets, {saved['bytes'] >> 20} MiB in {seconds:.0f} s: {saving >> 20} MiB more to save, {drilling >> 20} MiB to drill")

@@ -89,7 +89,8 @@ def test_salvage_corrects_a_flipped_bit_and_replays_the_log(original, copy, salv
 
 
 def test_secrets_and_users_that_lost_a_policy_group_or_boundary_are_locked(original, copy, salvage):
-    guarded, file = original[1], StateFile(copy.data)
+    guarded = original[1]
+    file = StateFile(copy.data)
     for table, part in [
         ("policies", b""), ("identities", b"outsiders"), ("identities", b"no-values"), ("identities", b"only-lists"), ("secrets", b"other/07"),
         ("values", (12).to_bytes(8, "big")), ("parameterVersions", b""), ("keyMaterial", b""),
@@ -163,7 +164,8 @@ def test_a_damaged_table_name_in_a_file_without_checksums_locks_the_secrets(make
 
 @pytest.mark.timeout(900)
 def test_after_any_zeroed_page_no_denied_caller_gets_the_value(original, copy, salvage):
-    guarded, file = original[1], StateFile(copy.data)
+    guarded = original[1]
+    file = StateFile(copy.data)
     pages = [(table, page) for table, pages in file.pages.items() for page in pages]
     for table, page in pages if IS_LONG else random.Random(1).sample(pages, 3):
         file.path.write_bytes(file.content)
@@ -180,7 +182,8 @@ def test_after_any_zeroed_page_no_denied_caller_gets_the_value(original, copy, s
 
 @pytest.mark.parametrize("release", [pytest.param(file, marks=LONG) for file in sorted(FIXTURES.glob("*.tar.xz"))], ids=lambda file: file.name)
 def test_salvaging_an_intact_directory_of_any_release_loses_nothing(release, salvage, tmp_path):
-    recorded, old = unpack(release, tmp_path), Node(tmp_path)
+    recorded = unpack(release, tmp_path)
+    old = Node(tmp_path)
     old.secret_access_key = (tmp_path / "access-key").read_text()
     node, losses = salvage(old.data, old)
     assert losses == {} and without_deleted_secrets(all_secrets(node.start().client())) == without_deleted_secrets(recorded["contents"])

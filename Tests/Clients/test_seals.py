@@ -66,7 +66,8 @@ def three_nodes(tmp_path):
 
 
 def test_shares_entered_one_at_a_time_open_a_node(single_node, tmp_path):
-    old, shares = add_shares(single_node, "old"), add_shares(single_node)
+    old = add_shares(single_node, "old")
+    shares = add_shares(single_node)
     stdout_of(operator(single_node, "seal", "remove", "old"))
     for command in ("test", "remove"):
         assert shares[0] not in refusal(operator(single_node, "seal", command, shares[0]))
@@ -172,7 +173,8 @@ def kms(make_node):
 
 
 def test_sealed_node_waits_for_its_kms(single_node, kms, tmp_path):
-    client, key = kms.client(service="kms"), make_key(kms)
+    client = kms.client(service="kms")
+    key = make_key(kms)
     assert "is in this cluster" in refusal(add_kms(single_node, single_node, make_key(single_node)))
     assert "NotFoundException" in refusal(add_kms(single_node, kms, "alias/seal"))
     client.create_alias(AliasName="alias/seal", TargetKeyId=key)
@@ -198,7 +200,8 @@ def test_sealed_node_waits_for_its_kms(single_node, kms, tmp_path):
 
 @LONG
 def test_key_rotation_needs_no_available_seal(single_node, kms, tmp_path):
-    old, shares = add_shares(single_node, "old"), add_shares(single_node)
+    old = add_shares(single_node, "old")
+    shares = add_shares(single_node)
     stdout_of(add_kms(single_node, kms, make_key(kms)))
     stdout_of(operator(single_node, "seal", "remove", "file"))
     stdout_of(operator(single_node, "snapshot", "save", tmp_path / "before"))
@@ -238,7 +241,8 @@ def test_old_keyring_is_unchanged_until_the_upgrade_finishes(tmp_path, request):
 def test_snapshots_open_with_shares_alone(make_node, tmp_path):
     (tmp_path / "scheduled").mkdir()
     node = store_secret(make_node(options=[*WATCHED, "--snapshot-directory", str(tmp_path / "scheduled")]).start())
-    shares, file = add_shares(node), tmp_path / "snapshot"
+    shares = add_shares(node)
+    file = tmp_path / "snapshot"
     stdout_of(operator(node, "seal", "remove", "file", shares=shares))
     stdout_of(operator(node, "snapshot", "save", file))
     assert awaited(node, "LendRootKey")

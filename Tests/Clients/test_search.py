@@ -31,7 +31,8 @@ class SampleAccount:
     """A separate account that has a secret for each of NAMES."""
 
     def __init__(self, node: Node) -> None:
-        self.node, self.root = node, neighbour(node)
+        self.node = node
+        self.root = neighbour(node)
         self.iam = as_somebody(node, self.root.credentials, "iam")
         self.arns = {name: self.root.sm.create_secret(Name=name, SecretString=new_value())["ARN"] for name in NAMES}
 
@@ -116,7 +117,8 @@ def test_folder_grant_allows_search_and_reveals_no_other_names(account: SampleAc
 
 
 def test_the_search_agrees_with_describe_secret(account: SampleAccount) -> None:
-    sm, guest = account.root.sm, account.somebody()
+    sm = account.root.sm
+    guest = account.somebody()
     secrets = "arn:aws:secretsmanager:*:*:secret:"
     callers = [
         guest,
@@ -204,7 +206,9 @@ def authors(node: Node, name: str) -> list[str | None]:
 
 
 def test_each_version_names_its_author(node: Node, sm: Any, secret: dict) -> None:
-    name, writer, token = secret["Name"], user(node, "secretsmanager:*"), new_name("")[:32].ljust(32, "0")
+    name = secret["Name"]
+    writer = user(node, "secretsmanager:*")
+    token = new_name("")[:32].ljust(32, "0")
     value = new_value()
     writer.sm.put_secret_value(SecretId=name, SecretString=value, ClientRequestToken=token)
     # A repeated request creates no version, so the author does not change.

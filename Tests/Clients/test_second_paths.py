@@ -21,8 +21,10 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("iam")
 
-DENIED, SESSION_ENDED = "AccessDeniedException", "UnrecognizedClientException"
-READ, CREATE = "secretsmanager:GetSecretValue", "secretsmanager:CreateSecret"
+DENIED = "AccessDeniedException"
+SESSION_ENDED = "UnrecognizedClientException"
+READ = "secretsmanager:GetSecretValue"
+CREATE = "secretsmanager:CreateSecret"
 
 
 def allow(action: str, **more: Any) -> dict:
@@ -86,7 +88,8 @@ def test_every_case_variant_of_a_request_tag_must_be_allowed(node, operation, st
     ],
     ids=["deny prod", "allow all but prod", "allow dev"])
 def test_case_variant_of_a_resource_tag_does_not_hide_a_denied_value(node, sm, secret, name, statements, decision):
-    who, kms = user_with_policy(node, *statements), node.client(service="kms")
+    who = user_with_policy(node, *statements)
+    kms = node.client(service="kms")
     key = kms.create_key()["KeyMetadata"]["Arn"]
 
     def outcomes_after_tagging(tag: str, value: str) -> set[str]:
@@ -103,7 +106,8 @@ def test_session_tags_reject_keys_that_differ_only_in_case(node):
     who = user(node, "sts:*")
     trust = policy({"Effect": "Allow", "Action": ["sts:AssumeRole", "sts:TagSession"], "Principal": {"AWS": who.arn}})
     role = node.client(service="iam").create_role(RoleName=new_name("r"), AssumeRolePolicyDocument=trust)["Role"]["Arn"]
-    sts, pair = as_somebody(node, who.credentials, "sts"), tags(TEAM="green", team="red")
+    sts = as_somebody(node, who.credentials, "sts")
+    pair = tags(TEAM="green", team="red")
     with refusal("InvalidParameterValue", containing=["Duplicate tag keys"]):
         sts.assume_role(RoleArn=role, RoleSessionName="session", Tags=pair)
     with refusal("InvalidParameterValue", containing=["Duplicate tag keys"]):
@@ -162,7 +166,9 @@ def get_function_outcome(node: Node, credentials: dict, function: str) -> str:
 
 
 def test_function_permission_does_not_pass_to_a_new_user_of_the_same_name(node):
-    iam, function, first = node.client(service="iam"), register(node), user(node)
+    iam = node.client(service="iam")
+    function = register(node)
+    first = user(node)
     name = first.arn.split("/")[-1]
     allow_get_function(node, function, first.arn)
     assert (get_function_outcome(node, first.credentials, function), principals(node, function)[1]) == ("ok", {"AWS": first.arn})
@@ -183,7 +189,10 @@ def test_function_permission_does_not_pass_to_a_new_user_of_the_same_name(node):
 
 
 def test_function_permission_does_not_pass_to_a_new_role_of_the_same_name(node):
-    iam, function, who, name = node.client(service="iam"), register(node), user(node), new_name("role")
+    iam = node.client(service="iam")
+    function = register(node)
+    who = user(node)
+    name = new_name("role")
 
     def new_role() -> tuple[str, dict]:
         trust = policy({"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": who.arn}})
@@ -206,7 +215,8 @@ def test_add_permission_rejects_a_nonexistent_principal(node, principal):
 def test_function_policy_from_an_older_release_still_works(make_node):
     old = previous("--0.8")
     node = make_node(binary=old).start()
-    function, who = register(node), user(node)
+    function = register(node)
+    who = user(node)
     allow_get_function(node, function, who.arn)
     before = principals(node, function)
     node.stop()
@@ -223,7 +233,8 @@ def test_step_credentials_expire_on_every_node_when_the_step_ends(tmp_path, name
     cluster = Cluster(tmp_path)
     try:
         nodes = cluster.start().nodes
-        function, sm = register(nodes[0], Timeout=300), nodes[0].client()
+        function = register(nodes[0], Timeout=300)
+        sm = nodes[0].client()
         sm.create_secret(Name=name, SecretString=new_value())
         sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
         turn = Turn(nodes[0], function)
@@ -242,7 +253,8 @@ def test_step_credentials_expire_on_every_node_when_the_step_ends(tmp_path, name
 
 @pytest.mark.parametrize("kind", ["Event", "RequestResponse"])
 def test_sessions_that_a_function_opens_end_with_its_invocation(node, kind):
-    iam, own = node.client(service="iam"), make_role(node, "*")
+    iam = node.client(service="iam")
+    own = make_role(node, "*")
     trust = policy({"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": node.account}})
     other = iam.create_role(RoleName=new_name("r"), AssumeRolePolicyDocument=trust)["Role"]
     iam.put_role_policy(RoleName=other["RoleName"], PolicyName="own", PolicyDocument=policy(EVERYTHING))
@@ -276,7 +288,8 @@ def test_error_masking_does_not_confirm_a_guess_of_a_denied_version(node, sm, se
     if is_denied:
         statement = deny(READ, Condition={"StringEquals": {"secretsmanager:VersionStage": "AWSPREVIOUS"}})
         node.client(service="iam").put_role_policy(RoleName=role.split("/")[-1], PolicyName="deny", PolicyDocument=policy(statement))
-    function, guess = register(node, Role=role), new_name("guess")
+    function = register(node, Role=role)
+    guess = new_name("guess")
     for value in (guess, new_value()):
         sm.put_secret_value(SecretId=name, SecretString=value)
     token = sm.rotate_secret(SecretId=name, RotationLambdaARN=function)["VersionId"]

@@ -318,7 +318,8 @@ def test_list_matches_substrings_and_prints_a_tree(node, cli, sm):
 
 
 def test_history_shows_authors_and_rollback_restores_a_version(node, cli, sm, secret, value):
-    name, writer = secret["Name"], user(node, "secretsmanager:PutSecretValue")
+    name = secret["Name"]
+    writer = user(node, "secretsmanager:PutSecretValue")
     assert "no version 'AWSPREVIOUS'" in cli.refusal("rollback", name)
     ids = [secret["VersionId"]] + [writer.sm.put_secret_value(SecretId=name, SecretString=f"v{n}")["VersionId"] for n in (1, 2)]
     versions = cli.json("history", name)["versions"]

@@ -29,7 +29,8 @@ class WatchProcess:
 
     def __init__(self, folder: Path, environment: dict, *arguments: object) -> None:
         folder.mkdir()
-        self.output, self.log = folder / "output", folder / "log"
+        self.output = folder / "output"
+        self.log = folder / "log"
         with open(self.output, "w") as output, open(self.log, "w") as log:
             self.process = subprocess.Popen(
                 [executable(), *map(str, arguments)], env=environment, stdin=subprocess.DEVNULL, stdout=output, stderr=log)
@@ -170,7 +171,8 @@ def test_foreign_cursor_yields_read_again_and_a_node_restart_loses_nothing(node,
 
 
 def test_watch_exits_when_its_access_key_is_deleted(node, secret, name, watch, tmp_path):
-    iam, user = node.client(service="iam"), new_name("watcher-")
+    iam = node.client(service="iam")
+    user = new_name("watcher-")
     iam.create_user(UserName=user)
     iam.put_user_policy(UserName=user, PolicyName="read", PolicyDocument=document("secretsmanager:GetSecretValue", Resource=secret["ARN"]))
     key = iam.create_access_key(UserName=user)["AccessKey"]

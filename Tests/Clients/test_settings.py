@@ -77,7 +77,8 @@ def test_commands_read_the_data_directory_from_the_environment(own_node):
 
 
 def test_seal_key_comes_from_its_variable_and_a_missing_key_names_the_flag(own_node, tmp_path):
-    file, seal_key = tmp_path / "snapshot", own_node.data / "seal.key"
+    file = tmp_path / "snapshot"
+    seal_key = own_node.data / "seal.key"
     assert conclave("operator", "snapshot", "save", file, "--data-dir", own_node.data).returncode == 0
     inspected = conclave("operator", "snapshot", "inspect", file, CONCLAVE_SEAL_KEY_FILE=str(seal_key))
     assert inspected.returncode == 0, inspected.stderr
@@ -180,7 +181,8 @@ def init(data: Path, *options: str, **more):
 
 
 def test_refused_init_leaves_no_files(tmp_path):
-    data, seal = tmp_path / "data", tmp_path / "seal.key"
+    data = tmp_path / "data"
+    seal = tmp_path / "seal.key"
     for options in (["--listen", "nowhere"], ["--peer-listen", "0.0.0.0:8444"], ["--tls-name", "a b"], ["--account", "1"]):
         refusal(init(data, "--seal-key-file", str(seal), *options))
         assert list(tmp_path.iterdir()) == []
@@ -199,7 +201,8 @@ def make_key(path: Path) -> Path:
 
 def test_init_uses_an_existing_seal_key(tmp_path):
     """A package or platform may provide the key beforehand. systemd passes it to the service as a credential."""
-    data, key = tmp_path / "data", make_key(tmp_path / "credentials" / "seal.key")
+    data = tmp_path / "data"
+    key = make_key(tmp_path / "credentials" / "seal.key")
     assert init(data, "--seal-key-file", str(key)).returncode == 0 and not (data / "seal.key").exists()
     assert "cannot open" in refusal(conclave("check", "--data-dir", data))
     assert conclave("check", "--data-dir", data, CREDENTIALS_DIRECTORY=str(key.parent)).returncode == 0
@@ -230,7 +233,8 @@ def test_check_reports_effective_settings_and_startup_errors(own_node, tmp_path)
 def test_check_by_another_user_says_to_run_as_the_owner(tmp_path):
     """Otherwise, run as root, `check` would reject a key that the node's user may read and advise removing that access.
     """
-    data, key = tmp_path / "data", make_key(tmp_path / "seal.key")
+    data = tmp_path / "data"
+    key = make_key(tmp_path / "seal.key")
     assert init(data, "--seal-key-file", str(key)).returncode == 0
     for path in [data, *data.rglob("*")]:
         shutil.chown(path, "nobody")
@@ -240,7 +244,8 @@ def test_check_by_another_user_says_to_run_as_the_owner(tmp_path):
 
 
 def test_init_restricts_an_empty_directory_but_leaves_a_nonempty_one_unchanged(tmp_path):
-    empty, used = tmp_path / "empty", tmp_path / "used"
+    empty = tmp_path / "empty"
+    used = tmp_path / "used"
     for directory in (empty, used):
         directory.mkdir(mode=0o755)
     (used / "something").touch()

@@ -62,7 +62,8 @@ def test_invalid_link_is_refused_without_a_redirect(first: Node, browser: Browse
 
 
 def test_state_is_bound_to_the_browser_that_started_the_sign_in(first: Node, provider: ScriptedProvider, browser: Browser, login: Login) -> None:
-    url, calls = browser.callback_url(login.url(), "alice"), provider.calls["/token"]
+    url = browser.callback_url(login.url(), "alice")
+    calls = provider.calls["/token"]
     other = Browser(first, provider)
     assert_refused(other.request(url), 400, "another browser")
     other.request(login.url())
@@ -153,7 +154,8 @@ def test_invalid_provider_response_is_refused(provider: ScriptedProvider, browse
 
 
 def test_hung_provider_does_not_block_renewals(first: Node, provider: ScriptedProvider, browser: Browser, login: Login) -> None:
-    session, calls = sign_in(first, provider, "alice"), provider.calls["/token"]
+    session = sign_in(first, provider, "alice")
+    calls = provider.calls["/token"]
     provider.faults["/token"] = provider.hang
     with ThreadPoolExecutor() as pool:
         page = pool.submit(browser.request, browser.callback_url(login.url(), "alice"))

@@ -55,7 +55,8 @@ def assert_deny_holds(node, provider, condition: dict, denied: str, colleague: s
 
     `userinfo` is the provider's userinfo response for `denied`, which may differ from the ID token.
     """
-    role, guarded = create_role(node, provider, CHAIN), create_role(node, provider, trust_statement(provider, condition, "Deny"))
+    role = create_role(node, provider, CHAIN)
+    guarded = create_role(node, provider, trust_statement(provider, condition, "Deny"))
     chained = create_role(node, provider, CHAIN, {**CHAIN, "Effect": "Deny", "Condition": condition})
     by_identity = node.client().create_secret(Name=new_name(), SecretString="x")["ARN"]
     document = policy({**DENY_READ, "Resource": by_identity, "Condition": condition})
@@ -91,7 +92,8 @@ def assert_deny_holds(node, provider, condition: dict, denied: str, colleague: s
     pytest.param("ForAnyValue:StringEquals", "realm_access.roles", "temp", {"realm_access": {"roles": ["temp"]}}, id="nested claim", marks=LONG),
 ])
 def test_deny_on_a_claim_applies(first, provider, operator, key, value, claims):
-    denied, colleague = add_person(provider, **{**COLLEAGUE, **claims}), add_person(provider, **COLLEAGUE)
+    denied = add_person(provider, **{**COLLEAGUE, **claims})
+    colleague = add_person(provider, **COLLEAGUE)
     assert_deny_holds(first, provider, {operator: {f"{provider.host}:{key}": value}}, denied, colleague)
 
 
@@ -120,7 +122,8 @@ def test_deny_applies_to_a_group_from_a_nested_claim(first, provider):
 
 @LONG
 def test_deny_on_mfa_age_applies(first, provider):
-    denied, colleague = add_person(provider, **COLLEAGUE, auth_time=int(time.time()) - 7200), add_person(provider, **COLLEAGUE)
+    denied = add_person(provider, **COLLEAGUE, auth_time=int(time.time()) - 7200)
+    colleague = add_person(provider, **COLLEAGUE)
     assert_deny_holds(first, provider, {"NumericGreaterThan": {"aws:MultiFactorAuthAge": "3600"}}, denied, colleague)
 
 
@@ -159,7 +162,8 @@ def test_a_deny_that_can_never_apply_is_a_finding_until_it_is_corrected(first, p
     def findings() -> dict[str, dict]:
         return {finding["subject"]: finding for finding in shown(first, NEVER_APPLIES)}
 
-    iam, user = first.client(service="iam"), new_name("user-")
+    iam = first.client(service="iam")
+    user = new_name("user-")
     in_vpc = {"StringEquals": {"aws:SourceVpc": "vpc-1"}}
     user_arn = iam.create_user(UserName=user)["User"]["Arn"]
     iam.put_user_policy(UserName=user, PolicyName="deny", PolicyDocument=policy({**DENY_READ, "Sid": "InVpc", "Condition": in_vpc}))

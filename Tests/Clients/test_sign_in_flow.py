@@ -51,7 +51,8 @@ NODE_COUNT = 3
 @pytest.mark.parametrize("client", [SAME_DEVICE, CROSS_DEVICE, CONSOLE])
 def test_each_step_may_reach_another_node(cluster: Cluster, first: Node, provider: ScriptedProvider, client: str) -> None:
     round_robin = itertools.cycle(cluster.nodes)
-    browser, login = Browser(first, provider, balancer=lambda: next(round_robin)), Login(first, client)
+    browser = Browser(first, provider, balancer=lambda: next(round_robin))
+    login = Login(first, client)
     page = browser.role_page(login.url(), "alice")
     assert page.roles == [f"arn:aws:iam::{ACCOUNT}:role/{name}" for name in ("payments", "reports")]
     assert ("asks to act as you" in page.text) == (client != CONSOLE) and "alice@example.org" in page.text
@@ -121,7 +122,8 @@ def test_client_secret_post_and_public_clients_work(first: Node, provider: Scrip
 @pytest.mark.usefixtures("reconfigured")
 def test_userinfo_adds_groups_only_for_the_same_subject(first: Node, provider: ScriptedProvider, browser: Browser, login: Login) -> None:
     enable(first, provider, "--userinfo")
-    provider.claims, provider.userinfo = {"groups": None}, {"groups": ["admins"]}
+    provider.claims = {"groups": None}
+    provider.userinfo = {"groups": ["admins"]}
     assert "/admin/" in sign_in(first, provider, "alice").arn
     provider.userinfo["sub"] = "bob"
     assert_refused(browser.request(browser.callback_url(login.url(), "alice")), 403, "not about the person")
@@ -161,7 +163,8 @@ def test_changing_or_disabling_sign_in_ends_sessions(first: Node, provider: Scri
         return json.loads(browser.request(f"{first.endpoint}/v1/sign-in").body)
 
     assert described() == {"enabled": True, "publicUrl": first.endpoint, "provider": provider.host}
-    session, url = sign_in(first, provider, "alice"), browser.callback_url(login.url(), "alice")
+    session = sign_in(first, provider, "alice")
+    url = browser.callback_url(login.url(), "alice")
     enable(first, provider, "--client-id", "another", "--force")
     assert_refused(browser.request(url), 400, "did not begin here")
     assert audit.told(first, "sign-in", "sessions")[0]["sessions"] == []

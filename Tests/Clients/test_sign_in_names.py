@@ -101,7 +101,8 @@ def test_explain_asks_for_a_subject_if_two_people_have_the_name(first, provider,
 
 
 def test_remote_end_revokes_sessions_and_warns_if_none_match(first, provider, role):
-    address, laptop = "gus@example.org", first.client_environment()
+    address = "gus@example.org"
+    laptop = first.client_environment()
     login = sign_in(first, provider, add_person(provider, email=address), role)
     missed = conclave("sign-in", "end", "gus@exmple.org", **laptop)
     assert missed.returncode == 0 and "Warning: no session was ended" in missed.stderr and f"Did you mean {address}?" in missed.stdout, missed
@@ -116,7 +117,8 @@ def test_remote_end_revokes_sessions_and_warns_if_none_match(first, provider, ro
 @LONG
 def test_remote_end_needs_permission_and_ends_all_people_with_the_name(first, provider, role):
     logins = [sign_in(first, provider, add_person(provider, name="Lee Chen"), role) for _ in range(2)]
-    iam, user = first.client(service="iam"), new_name("user-")
+    iam = first.client(service="iam")
+    user = new_name("user-")
     iam.create_user(UserName=user)
     key = iam.create_access_key(UserName=user)["AccessKey"]
     laptop = {**first.client_environment(), "AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"]}

@@ -68,7 +68,8 @@ def run_enable(node: Node, provider: ScriptedProvider, *more: object):
 
 @pytest.mark.parametrize("count", [9, pytest.param(200, marks=LONG)])
 def test_revoking_one_of_many_grants_keeps_the_others(first, provider, count):
-    role, addresses = new_name("role-"), [f"given.family{number}@department.example.org" for number in range(count)]
+    role = new_name("role-")
+    addresses = [f"given.family{number}@department.example.org" for number in range(count)]
     for address in addresses:
         administer(first, "grant", "--email", address, "--role", role)
     administer(first, "revoke", "--email", addresses[4], "--role", role)
@@ -81,7 +82,8 @@ def test_revoking_one_of_many_grants_keeps_the_others(first, provider, count):
 @pytest.mark.usefixtures("reconfigured")
 def test_requiring_mfa_moves_a_grant_out_of_the_shared_statement(first, provider):
     enable(first, provider, "--mfa-amr", "otp")
-    role, (ann, bob) = new_name("role-"), ("ann@shared.example", "bob@shared.example")
+    role = new_name("role-")
+    (ann, bob) = ("ann@shared.example", "bob@shared.example")
     for grantee in [("--email", ann), ("--email", bob), ("--group", bob), ("--email", bob, "--require-mfa")]:
         administer(first, "grant", *grantee, "--role", role)
     assert [is_admitted(first, provider, role, address) for address in (ann, bob)] == [True, False]
@@ -100,7 +102,8 @@ def test_large_unused_claims_are_omitted_and_a_deny_on_one_still_holds(first, pr
     groups = [f"acme/{number:041}" for number in range(250)]
     developer = "https://gitlab.org/claims/groups/developer"
     provider.userinfo = {"groups": groups, "groups_direct": groups[:-1], developer: groups[:-2], "projects": groups + groups[:50]}
-    role, sub = create_role(first, provider), add_person(provider)
+    role = create_role(first, provider)
+    sub = add_person(provider)
     # The largest claim is kept, because a trust policy refers to it.
     condition = {"Bool": {"conclave:SignIn": "true"}, "ForAnyValue:StringEquals": {f"{provider.host}:projects": groups[0]}}
     first.client(service="iam").update_assume_role_policy(

@@ -61,7 +61,8 @@ def add_person(vault: Server, name: str) -> tuple[str, str]:
 def sign_in(vault: Server, node: Node, provider: SimpleNamespace, token: str) -> Login:
     """Signs in through the API behind Vault's authorization page, because conda-forge's build of Vault has no web UI.
     """
-    browser, login = Browser(node, provider), Login(node)
+    browser = Browser(node, provider)
+    login = Login(node)
     target = urlsplit(browser.request(login.url()).location)
     assert target.netloc == provider.host
     status, body, _ = vault.ask("GET", f"/v1/{PROVIDER}/authorize?{target.query}", **{"X-Vault-Token": token})
@@ -75,7 +76,8 @@ def test_sign_in_group_deny_and_end_by_email_work_with_vault(vault: Server, make
     node = make_node(options=audit.AUDITED).start()
     provider = register_client(vault, node, tmp_path / "client-secret")
     vault.call("sys/auth/userpass", {"type": "userpass"})
-    (ann, anns_token), (bob, bobs_token) = add_person(vault, "ann"), add_person(vault, "bob")
+    (ann, anns_token) = add_person(vault, "ann")
+    (bob, bobs_token) = add_person(vault, "bob")
     vault.call("identity/group", {"name": "payments", "member_entity_ids": [ann, bob]})
     vault.call("identity/group", {"name": "contractors", "member_entity_ids": [bob]})
 

@@ -130,16 +130,20 @@ def test_manual_quick_start_grants_access_to_one_folder(first, provider, tmp_pat
     laptop.config.parent.mkdir()
     laptop.config.write_text((tmp_path / "conclave-profile.ini").read_text())
     laptop.login(new_person(provider, groups=["payments"])[0], *as_person.removeprefix("aws login ").split())
-    names, client = ["prod/payments/db", "prod/billing/db"], first.client(**laptop.credentials())
+    names = ["prod/payments/db", "prod/billing/db"]
+    client = first.client(**laptop.credentials())
     for name in names:
         first.client().create_secret(Name=name, SecretString="x")
     assert [outcome(client.get_secret_value, SecretId=name) for name in names] == ["ok", "AccessDeniedException"]
 
 
 def test_groups_verified_email_and_mfa_determine_the_offered_roles(first, provider):
-    group, domain = "team ${aws:userid} <b>", "roles.example.org"
-    by_group, by_domain = grant(first, "--group", group), grant(first, "--domain", domain.upper())
-    by_email, by_factor = grant(first, "--email", f"Ann@{domain}"), grant(first, "--group", group, "--require-mfa")
+    group = "team ${aws:userid} <b>"
+    domain = "roles.example.org"
+    by_group = grant(first, "--group", group)
+    by_domain = grant(first, "--domain", domain.upper())
+    by_email = grant(first, "--email", f"Ann@{domain}")
+    by_factor = grant(first, "--group", group, "--require-mfa")
     for claims, roles in [
         ({"groups": ["other", group]}, {by_group}),
         ({"groups": [group], "amr": ["pwd", "otp"]}, {by_group, by_factor}),
@@ -156,7 +160,8 @@ def test_groups_verified_email_and_mfa_determine_the_offered_roles(first, provid
 
 def test_role_chaining_keeps_the_expiry_and_honours_a_deny_on_source_identity(first, provider):
     login, email, role = new_session(first, provider)
-    arn, (own,) = f"arn:aws:iam::{ACCOUNT}:role/{role}", trust_policy(first, role)["Statement"]
+    arn = f"arn:aws:iam::{ACCOUNT}:role/{role}"
+    (own,) = trust_policy(first, role)["Statement"]
     chain = {"Effect": "Allow", "Principal": {"AWS": ACCOUNT}, "Action": "sts:AssumeRole"}
     set_trust(first, role, own, chain)
     link = login.client("sts").assume_role(RoleArn=arn, RoleSessionName="one", DurationSeconds=900)["Credentials"]
@@ -169,7 +174,8 @@ def test_role_chaining_keeps_the_expiry_and_honours_a_deny_on_source_identity(fi
 
 def test_allow_needs_the_sign_in_condition_key_but_any_deny_applies(first, provider):
     group = new_name("group-")
-    role, (sub, _) = grant(first, "--group", group), new_person(provider, groups=[group, "contractors"], **{"conclave:SignIn": True})
+    role = grant(first, "--group", group)
+    (sub, _) = new_person(provider, groups=[group, "contractors"], **{"conclave:SignIn": True})
     (allow,) = trust_policy(first, role)["Statement"]
     issuer = allow["Principal"]["Federated"].split("/", 1)[1]
     first.client(service="iam").create_open_id_connect_provider(Url=provider.url, ClientIDList=[provider.client_id])
@@ -226,8 +232,10 @@ def test_grant_and_revoke_edit_only_their_statement_and_renewal_reauthorizes(fir
 
 
 def test_end_revokes_own_and_derived_sessions_on_every_node_and_audit_names_the_person(cluster, first, provider):
-    (login, email, role), (bystander, _, _) = new_session(first, provider), new_session(first, provider)
-    owner, secret = neighbour(first), new_name()
+    (login, email, role) = new_session(first, provider)
+    (bystander, _, _) = new_session(first, provider)
+    owner = neighbour(first)
+    secret = new_name()
     iam = as_somebody(first, owner.credentials, "iam")
     statement = {"Effect": "Allow", "Principal": {"AWS": ACCOUNT}, "Action": "sts:AssumeRole"}
     far = iam.create_role(RoleName="far", AssumeRolePolicyDocument=policy(statement))["Role"]["Arn"]
@@ -247,7 +255,8 @@ def test_end_revokes_own_and_derived_sessions_on_every_node_and_audit_names_the_
     remote = {"AWS_ACCESS_KEY_ID": owner.credentials["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": owner.credentials["SecretAccessKey"]}
     assert json.loads(conclave("sign-in", "sessions", "--format", "json", **{**first.client_environment(), **remote}).stdout)["sessions"] == []
 
-    choosing, browser = Login(first), Browser(first, provider)
+    choosing = Login(first)
+    browser = Browser(first, provider)
     page = browser.role_page(choosing.url(), listed["subject"])
     assert audit.told(cluster.nodes[1], "sign-in", "end", email.upper()) == [{"ended_sessions": 1, "other_regions": [], "people": [email]}]
     for client in clients:
@@ -268,10 +277,13 @@ def test_end_revokes_own_and_derived_sessions_on_every_node_and_audit_names_the_
 
 def test_account_ends_sessions_only_in_its_own_roles(cluster, first, provider):
     sub, email = new_person(provider)
-    role, owner = grant(first, "--email", email), neighbour(first)
+    role = grant(first, "--email", email)
+    owner = neighbour(first)
     remote = {"AWS_ACCESS_KEY_ID": owner.credentials["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": owner.credentials["SecretAccessKey"]}
     assert conclave("sign-in", "grant", "--email", email, "--role", "far", **{**first.client_environment(), **remote}).returncode == 0
-    own, foreign, (bystander, _, _) = sign_in(first, provider, sub, role), sign_in(first, provider, sub, "far"), new_session(first, provider)
+    own = sign_in(first, provider, sub, role)
+    foreign = sign_in(first, provider, sub, "far")
+    (bystander, _, _) = new_session(first, provider)
     browser = Browser(first, provider)
     page = browser.role_page(Login(first).url(), sub)
     assert ask(first, "EndSignInSessions").json["__type"] == "ValidationException"
@@ -288,7 +300,8 @@ def test_account_ends_sessions_only_in_its_own_roles(cluster, first, provider):
 
 def test_every_audit_record_of_a_session_names_the_person(first, provider):
     login, email, _ = new_session(first, provider)
-    key, secret = make_key(first), new_name()
+    key = make_key(first)
+    secret = new_name()
     login.client().create_secret(Name=secret, SecretString="x", KmsKeyId=key)
     login.client().batch_get_secret_value(SecretIdList=[secret])
     login.client("ssm").get_parameter(Name=f"/aws/reference/secretsmanager/{secret}", WithDecryption=True)
@@ -305,7 +318,8 @@ def test_every_audit_record_of_a_session_names_the_person(first, provider):
 
 
 def test_policies_can_require_mfa(first, provider):
-    group, secret = new_name("group-"), new_name()
+    group = new_name("group-")
+    secret = new_name()
     role = grant(first, "--group", group)
     first.client().create_secret(Name=secret, SecretString="x")
     deny = {"Effect": "Deny", "Action": "*", "Resource": "*", "Condition": {"Bool": {"aws:MultiFactorAuthPresent": "false"}}}
@@ -317,8 +331,10 @@ def test_policies_can_require_mfa(first, provider):
 
 
 def test_explain_and_who_can_evaluate_the_trust_policy(first, provider):
-    group, secret = new_name("group-"), new_name()
-    role, (sub, email) = grant(first, "--group", group), new_person(provider, groups=[group])
+    group = new_name("group-")
+    secret = new_name()
+    role = grant(first, "--group", group)
+    (sub, email) = new_person(provider, groups=[group])
 
     def explain(*more: str) -> dict:
         return audit.told(first, "access", "explain", "--principal", email, "--action", "sign-in", "--resource", role, *more)[0]
@@ -351,7 +367,8 @@ def test_grants_for_a_previous_issuer_are_reported_replaced_and_revoked(first, p
         return {(one["name"], one["result"]): one["detail"] for one in json.loads(audit.run(first, "sign-in", "check").stdout)["checks"]}
 
     group = new_name("group-")
-    role, (sub, email) = grant(first, "--group", group), new_person(provider, groups=[group])
+    role = grant(first, "--group", group)
+    (sub, email) = new_person(provider, groups=[group])
     own = trust_policy(first, role)["Statement"]
     try:
         done = conclave(
@@ -412,7 +429,8 @@ def test_sessions_and_client_secret_survive_key_rotation_but_sessions_end_on_lim
 def test_follower_region_signs_in_without_the_home_region_and_restore_revives_no_session(tmp_path, provider):
     regions = Regions(tmp_path)
     try:
-        home, away = regions.home, regions.away
+        home = regions.home
+        away = regions.away
         regions.operate(away, "accounts", "follow", HOME)
         regions.operate(home, "accounts", "share", AWAY)
         for node in regions.nodes:

@@ -76,7 +76,8 @@ def test_a_code_needs_its_verifier_and_works_once(cluster: Cluster, login: Login
 
 
 def test_a_renewal_needs_a_fresh_proof_of_the_same_key(first: Node, login: Login, code: str) -> None:
-    url, thief = f"{first.endpoint}/v1/token", Login(first)
+    url = f"{first.endpoint}/v1/token"
+    thief = Login(first)
     proofs = [
         "", "a.b.c", login.proof(url, htm="GET"), login.proof("https://other.invalid/v1/token"), login.proof(f"{first.endpoint}/v1/revoke"),
         login.proof(url, iat=int(time.time()) - 600), login.proof(url, iat=2**63 - 1), login.proof(url, jti=None),
@@ -115,9 +116,12 @@ def test_code_role_page_state_and_session_all_expire(make_node: Any, provider: S
     clock = Clock(node.directory / "clock")
     enable(node.start(environment=clock.environment(), through=["env"]), provider)
     grant(node, "payments", "payments")
-    browser, login, session = Browser(node, provider), Login(node), sign_in(node, provider, "alice")
+    browser = Browser(node, provider)
+    login = Login(node)
+    session = sign_in(node, provider, "alice")
     code = login.code_of(browser.choose(browser.role_page(login.url(), "alice")))
-    page, callback = browser.role_page(login.url(), "alice"), browser.callback_url(login.url(), "alice")
+    page = browser.role_page(login.url(), "alice")
+    callback = browser.callback_url(login.url(), "alice")
 
     def proof_after(minutes: int, client: Login) -> str:
         """Sets the node's clock `minutes` ahead of real time, and returns a proof issued at that time."""
@@ -143,7 +147,9 @@ def test_failed_sign_ins_store_nothing_and_block_nobody(cluster: Cluster, first:
     assert browser.role_page(Login(first).url(), "alice").roles
     attacker = Browser(first, provider, source=browser.source)
     url = with_query(attacker.callback_url(Login(first).url(), "nobody"), code="invented")
-    calls, began, index = sum(provider.calls.values()), time.monotonic(), last_index(cluster)
+    calls = sum(provider.calls.values())
+    began = time.monotonic()
+    index = last_index(cluster)
     statuses = [attacker.request(url).status for _ in range(60)]
     seconds = time.monotonic() - began
     assert set(statuses) == {400, 429} and sum(provider.calls.values()) - calls <= 11 + seconds
@@ -159,7 +165,8 @@ def test_failed_sign_ins_store_nothing_and_block_nobody(cluster: Cluster, first:
 
 
 def test_sign_ins_and_refusals_are_audited_without_tokens(cluster: Cluster, first: Node, provider: ScriptedProvider, browser: Browser) -> None:
-    name, login = new_name("p-")[:20], Login(first)
+    name = new_name("p-")[:20]
+    login = Login(first)
     provider.add_person(name, groups=["payments"])
     code = login.code_of(browser.choose(browser.role_page(login.url(), name)))
     error_of(login.redeem, code, codeVerifier="v" * 43)

@@ -57,7 +57,8 @@ def stranded(tmp_path_factory):
     The link to the node is cut while the list is non-empty. The finding's grace period elapses while other tests run.
     """
     other = Cluster(tmp_path_factory.mktemp("other"), options=WATCHED)
-    (port,), cuts = free_ports(1), ["cut"]
+    (port,) = free_ports(1)
+    cuts = ["cut"]
     node = Node(other.directory / "stranded", peer_address=f"127.0.0.1:{port}", options=WATCHED, log_level="info")
     with relay(port, lambda: bool(cuts)) as advertised:
         try:
@@ -84,7 +85,8 @@ def run_in_terminal(*arguments: object, **environment: str) -> str:
 
 @LONG
 def test_new_cluster_under_load_shows_no_warning(cluster):
-    load, end = Load(cluster), time.monotonic() + LOAD_SECONDS
+    load = Load(cluster)
+    end = time.monotonic() + LOAD_SECONDS
     try:
         while time.monotonic() < end:
             assert [findings.warnings(node) for node in cluster.nodes] == [[], [], []]
@@ -105,7 +107,8 @@ def test_status_uses_colour_only_on_a_terminal(cluster):
 
 
 def test_missing_node_and_usage_error_have_distinct_exit_statuses(tmp_path):
-    no_node, no_flag = conclave("status", "--data-dir", tmp_path), conclave("status")
+    no_node = conclave("status", "--data-dir", tmp_path)
+    no_flag = conclave("status")
     assert (no_node.returncode, no_node.stdout) == (3, "") and "holds no node" in no_node.stderr and "start it" not in no_node.stderr
     assert (no_flag.returncode, no_flag.stdout) == (64, "") and "--data-dir" in no_flag.stderr
 
@@ -123,7 +126,8 @@ def test_node_that_cannot_catch_up_gets_a_warning(stranded):
 def test_unreachable_node_reports_lag_and_no_leader(stranded):
     node, other, cuts = stranded
     cuts.clear()
-    first, third = other.nodes[0], other.join()
+    first = other.nodes[0]
+    third = other.join()
     wait_for(lambda: (seen := other.status()) and [member.voter for member in seen.members] == [True] * 3, 60, "three voters", every=0.2)
     assert node.stop() == 0
     cuts.append("cut")
@@ -251,7 +255,8 @@ def test_node_extends_its_certificate_if_a_full_disk_prevents_renewal(tmp_path):
 def test_expiring_operator_certificate_is_a_finding_until_replaced(make_node, tmp_path):
     authority = Authority(tmp_path)
     path, key = authority.issue()
-    fresh, now = x509.load_pem_x509_certificate(path.read_bytes()), datetime.now(timezone.utc)
+    fresh = x509.load_pem_x509_certificate(path.read_bytes())
+    now = datetime.now(timezone.utc)
     builder = x509.CertificateBuilder(
         fresh.issuer, fresh.subject, fresh.public_key(), 2, extensions=list(fresh.extensions)
     ).not_valid_before(now - timedelta(days=80)).not_valid_after(now + timedelta(days=10))

@@ -79,7 +79,9 @@ def test_advice_includes_the_account_and_endpoint(world):
 @LONG
 @pytest.mark.parametrize("code", ADVISED)
 def test_pasted_advice_changes_only_its_own_account(world, code, tmp_path):
-    node, tenant, advice = world.node, world.tenant.credentials, world.local[code]["advice"]
+    node = world.node
+    tenant = world.tenant.credentials
+    advice = world.local[code]["advice"]
     # Checked before anything runs: a command without the endpoint could call AWS.
     assert advice.count("aws ") == advice.count(f" --endpoint-url {node.endpoint}") > 0
     (tmp_path / "FILE").write_text(document("sts:AssumeRole", Principal={"AWS": world.account}))

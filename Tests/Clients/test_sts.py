@@ -75,7 +75,8 @@ def credentials(key: dict) -> dict:
 
 
 def test_boto3_assumes_a_role(node: Node) -> None:
-    iam, name = client(node, "iam"), new_name("")
+    iam = client(node, "iam")
+    name = new_name("")
     role = iam.create_role(RoleName=name, AssumeRolePolicyDocument=document(Principal={"AWS": ACCOUNT}))["Role"]
     iam.create_user(UserName=name)
     iam.put_user_policy(UserName=name, PolicyName="take", PolicyDocument=document(Resource=role["Arn"]))
@@ -89,7 +90,8 @@ def test_boto3_assumes_a_role(node: Node) -> None:
 
 
 def test_disabling_or_deleting_a_key_revokes_its_sessions(node: Node, secret: dict, value: str) -> None:
-    iam, name = client(node, "iam"), new_name("")
+    iam = client(node, "iam")
+    name = new_name("")
     role = iam.create_role(RoleName=name, AssumeRolePolicyDocument=document(Principal={"AWS": ACCOUNT}))["Role"]
     iam.create_user(UserName=name)
     for put, holder in (iam.put_user_policy, {"UserName": name}), (iam.put_role_policy, {"RoleName": name}):
@@ -108,7 +110,8 @@ def test_disabling_or_deleting_a_key_revokes_its_sessions(node: Node, secret: di
         except ClientError as error:
             return error.response["Error"]["Code"]
 
-    lost_sessions, kept_sessions = sessions(lost), sessions(kept)
+    lost_sessions = sessions(lost)
+    kept_sessions = sessions(kept)
     assert {read(session) for session in lost_sessions + kept_sessions} == {value}
     iam.update_access_key(UserName=name, AccessKeyId=lost["AccessKeyId"], Status="Inactive")
     assert {read(session) for session in lost_sessions} == {"UnrecognizedClientException"}

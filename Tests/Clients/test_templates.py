@@ -22,7 +22,9 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("agent")
 
-cluster, pod, start = test_agent.cluster, test_agent.pod, test_agent.start
+cluster = test_agent.cluster
+pod = test_agent.pod
+start = test_agent.start
 
 TRICKY_VALUES = [
     "", " ", " a  b ", "'", "''", '"', "\\", "a\\", "\\n", "a\nb\n", "\r\n", "\t", "$(echo x) `echo y` $HOME ${a} !! * ~ ; & | > #",
@@ -220,7 +222,8 @@ def test_control_characters_are_escaped_on_a_terminal(conclave, make):
 
 
 def test_agent_picks_up_a_change_without_polling(start, node: Node, sm, make, tmp_path):
-    name, other = make({"user": "a", "password": "pl41n-a"}), make("pl41n")
+    name = make({"user": "a", "password": "pl41n-a"})
+    other = make("pl41n")
     arn = sm.describe_secret(SecretId=name)["ARN"]
     template, result, user, password, reloads = (tmp_path / file for file in ("template", "result", "user", "password", "told"))
     template.write_bytes(fill("{{secret:NAME#user}}:{{secret:NAME#password|json}}", name))
@@ -248,7 +251,9 @@ def test_agent_picks_up_a_change_without_polling(start, node: Node, sm, make, tm
 
 
 def test_agent_restores_deleted_output_and_rereads_its_template_on_sighup(start, node: Node, make, tmp_path):
-    name, template, result = make("pl41n"), tmp_path / "template", tmp_path / "result"
+    name = make("pl41n")
+    template = tmp_path / "template"
+    result = tmp_path / "result"
     template.write_text("no secret")
     agent = start(node.client_environment(), "--template", f"{template}={result}", "--refresh-seconds", "1")
     wait_for_text(result, "no secret")

@@ -39,7 +39,8 @@ def test_rotation_show_escapes_a_version_id(node, sm, secret):
 
 
 def test_explain_escapes_a_tag_value(own_node):
-    somebody, client = user(own_node), own_node.client()
+    somebody = user(own_node)
+    client = own_node.client()
     client.create_secret(Name="tagged", Tags=[{"Key": "team", "Value": CONTROL_TEXT}])
     statement = {
         "Effect": "Allow", "Principal": {"AWS": somebody.arn}, "Action": "secretsmanager:GetSecretValue", "Resource": "*",

@@ -95,7 +95,8 @@ def import_blocks(state: dict) -> tuple[list[str], str]:
 @LONG
 def test_apply_update_import_and_destroy(node: Node, sm: Any, terraform: Callable[..., str], name: str, tmp_path: Path) -> None:
     name = name.replace("/", "-")
-    first, second = new_value(), new_value()
+    first = new_value()
+    second = new_value()
     terraform("init")
 
     terraform("apply", "-auto-approve", name=name, round=1, value=first)

@@ -53,7 +53,8 @@ def read(node: Node, key: dict, name: str) -> str:
 
 
 def new_reader(node: Node) -> dict:
-    iam, user = node.client(service="iam"), new_name("reader-")
+    iam = node.client(service="iam")
+    user = new_name("reader-")
     iam.create_user(UserName=user)
     policy = iam.create_policy(PolicyName=user, PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"))["Policy"]
     iam.attach_user_policy(UserName=user, PolicyArn=policy["Arn"])
@@ -116,7 +117,8 @@ def test_local_identities_are_kept_until_the_operator_replaces_them(regions):
 
 
 def test_largest_user_replicates_and_a_larger_one_is_refused(regions):
-    iam, user = regions.home.client(service="iam"), new_reader(regions.home)["UserName"]
+    iam = regions.home.client(service="iam")
+    user = new_reader(regions.home)["UserName"]
     policy = document("*", Resource="*")
     # A newline takes two bytes in the user's stored row.
     iam.put_user_policy(UserName=user, PolicyName="long", PolicyDocument=policy.replace(" ", "\n" * 130_000, 1))

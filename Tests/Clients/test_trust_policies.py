@@ -24,7 +24,9 @@ pytestmark = pytest.mark.about("iam")
 
 ASSUME_ACTION = "sts:AssumeRoleWithWebIdentity"
 PROVIDERS = f"arn:aws:iam::{ACCOUNT}:oidc-provider/"
-GITHUB, GITLAB, GOOGLE = "token.actions.githubusercontent.com", "gitlab.com", "accounts.google.com"
+GITHUB = "token.actions.githubusercontent.com"
+GITLAB = "gitlab.com"
+GOOGLE = "accounts.google.com"
 
 
 @pytest.fixture(scope="module")
@@ -37,7 +39,9 @@ class Issuer:
     """An OIDC provider that is registered on the node together with its signing keys."""
 
     def __init__(self, node: Node, signer: IdentityProvider, name: str | None = None) -> None:
-        self.node, self.signer, self.name = node, signer, name or new_host()
+        self.node = node
+        self.signer = signer
+        self.name = name or new_host()
         made = node.client(service="iam").create_open_id_connect_provider(Url=f"https://{self.name}", ClientIDList=["sts.amazonaws.com"])
         self.arn = made["OpenIDConnectProviderArn"]
         done = conclave("access", "provider-keys", self.arn, signer.key_set, "--data-dir", node.data)
@@ -155,7 +159,8 @@ def test_an_issuer_keeps_its_trailing_slash_and_its_port(node, signer, port, pat
 @pytest.mark.parametrize(("registered", "written"), [("/t/", "/t"), ("/t", "/t/"), ("/t", ":443/t")])
 def test_deny_applies_to_either_issuer_spelling(node, signer, registered, written):
     host = new_host()
-    issuer, other = Issuer(node, signer, host + registered), host + written
+    issuer = Issuer(node, signer, host + registered)
+    other = host + written
     for deny in (
         statement("Deny", PROVIDERS + other), statement("Deny", issuer.arn, {"StringEquals": {f"{other}:sub": "app"}}), statement("Deny", other)
     ):
@@ -167,7 +172,8 @@ def test_deny_applies_to_either_issuer_spelling(node, signer, registered, writte
 
 @pytest.mark.parametrize(("denied", "asked"), [("", "/"), ("/", "")])
 def test_deny_on_a_provider_arn_applies_to_either_spelling(node, denied, asked):
-    host, admin = new_host(), user(node, "iam:*")
+    host = new_host()
+    admin = user(node, "iam:*")
     deny = {"Effect": "Deny", "Action": "iam:*", "Resource": PROVIDERS + host + denied}
     node.client(service="iam").put_user_policy(UserName=admin.arn.rpartition("/")[2], PolicyName="not", PolicyDocument=policy(deny))
     create = as_somebody(node, admin.credentials, "iam").create_open_id_connect_provider
@@ -175,7 +181,8 @@ def test_deny_on_a_provider_arn_applies_to_either_spelling(node, denied, asked):
 
 
 def test_identity_policies_match_both_issuer_spellings(node, signer, secret):
-    issuer, iam = Issuer(node, signer, f"{new_host()}/t/"), node.client(service="iam")
+    issuer = Issuer(node, signer, f"{new_host()}/t/")
+    iam = node.client(service="iam")
     role = new_role(node, statement("Allow", issuer.arn))
     session = issuer.assume(role)["Credentials"]
     everything = {"Effect": "Allow", "Action": "*", "Resource": "*"}
@@ -232,7 +239,8 @@ def test_stored_providers_and_trust_policies_survive_the_upgrade(make_node, sign
     role = new_role(
         node, statement("Allow", entra.arn), statement("Deny", entra.arn, {"StringEquals": {"sts.example.org/tenant:sub": "one"}}),
         statement("Deny", entra.arn + "/", {"StringEquals": {"sts.example.org/tenant/:sub": "two"}}))
-    unrestricted, dormant = new_role(node, statement("Allow", github.arn)), new_role(node, statement("Allow", GOOGLE))
+    unrestricted = new_role(node, statement("Allow", github.arn))
+    dormant = new_role(node, statement("Allow", GOOGLE))
 
     def check(issuer: Issuer) -> None:
         assert [issuer.answer(role, sub=subject) for subject in ("app", "one", "two")] == ["ok", "AccessDenied", "AccessDenied"]

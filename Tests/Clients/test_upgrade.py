@@ -55,7 +55,8 @@ def test_rolling_upgrade_under_load_can_be_rolled_back_while_held(cluster: Clust
     new = executable()
     first, *_, last = cluster.nodes
     before = status(new, first)
-    level, release = before.get("level", 0), before["nodes"][0]["version"]
+    level = before.get("level", 0)
+    release = before["nodes"][0]["version"]
     # A first-release node cannot process the hold request, but reads the hold file once it restarts with the new
     # release.
     assert "held" in upgrade(last, "--hold")

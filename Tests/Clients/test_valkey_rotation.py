@@ -55,7 +55,9 @@ class Secret:
     """A secret that holds `login`, with a rotation function of its own."""
 
     def __init__(self, node: Node, login: Login, administrator: Login | None) -> None:
-        self.node, self.client, self.name = node, node.client(), new_name("cache")
+        self.node = node
+        self.client = node.client()
+        self.name = new_name("cache")
         admin_secret = administrator and self.client.create_secret(Name=new_name(), SecretString=json.dumps(administrator))["Name"]
         self.client.create_secret(Name=self.name, SecretString=json.dumps(login.but(masterarn=admin_secret)))
         reading = ["--read-secret", admin_secret] if admin_secret else []
@@ -135,7 +137,8 @@ def test_administrator_rotates_itself_and_secret_edits_leave_no_stale_password(c
 
 
 def test_an_old_version_under_a_disabled_key_does_not_stop_a_rotation(conclave: Node, server: Server) -> None:
-    login, kms = server.new_user(), conclave.client(service="kms")
+    login = server.new_user()
+    kms = conclave.client(service="kms")
     secret = Secret(conclave, login, server.administrator)
     key = kms.create_key()["KeyMetadata"]["Arn"]
     secret.client.update_secret(SecretId=secret.name, KmsKeyId=key)
@@ -192,7 +195,8 @@ def test_a_server_that_cannot_save_keeps_its_passwords(server: Server) -> None:
 def test_rotated_requirepass_password_stays_invalid_after_a_restart(servers: Servers, aclfile: bool) -> None:
     password = new_value()
     server = servers.start(f'requirepass "{password}"', aclfile=aclfile)
-    first, administrator = server.login("default", password), server.administrator
+    first = server.login("default", password)
+    administrator = server.administrator
     # Set requirepass again, because an ACL file without the default user overrides it.
     server.run("CONFIG", "SET", "requirepass", "other")
     server.run("CONFIG", "SET", "requirepass", password)
@@ -212,7 +216,8 @@ def test_replicas_must_be_listed_and_receive_the_new_password(servers: Servers) 
     wait_for(lambda: "master_link_status:up" in middle.run("INFO"), 60, "the first replica")
     last = servers.start(f"replicaof 127.0.0.1 {middle.port}")
     wait_for(lambda: "master_link_status:up" in last.run("INFO"), 60, "the second replica")
-    login, admin = primary.new_user(), primary.administrator
+    login = primary.new_user()
+    admin = primary.administrator
     assert "has replicas that are not named" in refusal(primary, login, admin)
     assert "has replicas that are not named" in refusal(primary, login, admin.but(servers=middle.address))
     assert "is a replica of" in refusal(last, login.but(port=last.port), last.administrator)
@@ -277,7 +282,8 @@ def test_replication_and_sentinel_users_are_not_rotated(servers: Servers) -> Non
 
 
 def test_tls_is_verified_and_skipped_only_on_request_or_for_loopback(servers: Servers, tmp_path: Path) -> None:
-    plain, secure = servers.start(tls=False), servers.start("bind 127.0.0.1 127.0.0.2")
+    plain = servers.start(tls=False)
+    secure = servers.start("bind 127.0.0.1 127.0.0.2")
     for server, words in ((plain, "not encrypted"), (secure, "TLS, verified")):
         assert words in run_step(server, "check", server.new_user(*RIGHTS).but(ssl=None), None)
     login = secure.new_user(*RIGHTS)
@@ -291,7 +297,8 @@ def test_tls_is_verified_and_skipped_only_on_request_or_for_loopback(servers: Se
 
 
 def test_a_secret_cannot_send_the_administrators_password_elsewhere(server: Server) -> None:
-    login, admin = server.new_user(), server.administrator
+    login = server.new_user()
+    admin = server.administrator
     assert "belongs in the administrator's secret" in refusal(server, login.but(servers=server.address), admin)
     assert "another host or port" in refusal(server, login.but(host="localhost"), admin)
     assert "would lose its password" in refusal(server, admin, admin)
@@ -311,7 +318,8 @@ def test_special_characters_in_names_and_passwords_are_not_interpreted(server: S
 def test_older_runner_reports_that_the_function_is_unknown(own_node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     old = release.previous("--0.8")
     monkeypatch.setattr("support.runner.executable", lambda: old)
-    client, name = own_node.client(), new_name()
+    client = own_node.client()
+    name = new_name()
     client.create_secret(Name=name, SecretString="{}")
     with running(own_node, tmp_path):
         version = client.rotate_secret(SecretId=name, RotationLambdaARN=register(own_node, "conclave.valkey"))["VersionId"]

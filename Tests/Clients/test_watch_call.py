@@ -32,13 +32,16 @@ class Watcher:
     """A WatchSecrets client that keeps its cursor between calls."""
 
     def __init__(self, node: Node, who: Identity | None = None, **members: Any) -> None:
-        self.node, self.who, self.members = node, who, members
+        self.node = node
+        self.who = who
+        self.members = members
         first = self.ask()
         assert (first.status, first.json.get("Changes"), first.json.get("ReadAgain")) == (200, [], True), first.body
         self.members["Cursor"] = first.json["Cursor"]
 
     def request(self, **more: Any) -> bytes:
-        signer, signed = with_options(self.node.signer, service="conclave"), [("X-Amz-Target", "Conclave.WatchSecrets")]
+        signer = with_options(self.node.signer, service="conclave")
+        signed = [("X-Amz-Target", "Conclave.WatchSecrets")]
         if self.who:
             key = self.who.credentials
             signer = with_options(signer, access_key_id=key["AccessKeyId"], secret_access_key=key["SecretAccessKey"])
@@ -50,7 +53,8 @@ class Watcher:
 
     def begin(self, seconds: int = 60) -> Any:
         """Starts a long poll, and returns its connection once the node counts the call as waiting."""
-        before, connection = watcher_count(self.node), self.node.connect()
+        before = watcher_count(self.node)
+        connection = self.node.connect()
         connection.send(self.request(WaitSeconds=seconds))
         wait_for(lambda: watcher_count(self.node) > before, 30, "the call to wait")
         return connection
@@ -103,12 +107,15 @@ def folder() -> str:
 
 
 def test_change_ends_the_long_poll_and_only_that_response_is_audited(home, folder, value):
-    sm, name = home.client(), folder + "db"
+    sm = home.client()
+    name = folder + "db"
     first = sm.create_secret(Name=name, SecretString="first")
-    watcher, bystander = Watcher(home, SecretIds=[name]), Watcher(home, SecretIds=[name + "2"], Prefixes=[folder + "other/"])
+    watcher = Watcher(home, SecretIds=[name])
+    bystander = Watcher(home, SecretIds=[name + "2"], Prefixes=[folder + "other/"])
     assert watcher.names() == []
     with bystander.begin():
-        connection, wakeups = watcher.begin(), metrics(home)["conclave_watch_wakeups_total"]
+        connection = watcher.begin()
+        wakeups = metrics(home)["conclave_watch_wakeups_total"]
         second = sm.put_secret_value(SecretId=name, SecretString=value)["VersionId"]
         (change,) = watcher.finish(connection)
         assert (watcher_count(home), metrics(home)["conclave_watch_wakeups_total"]) == (1, wakeups + 1)
@@ -122,7 +129,8 @@ def test_change_ends_the_long_poll_and_only_that_response_is_audited(home, folde
 
 
 def test_create_update_delete_and_restore_are_reported_but_reads_are_not(home, folder):
-    sm, name = home.client(), folder + "s"
+    sm = home.client()
+    name = folder + "s"
     watcher = Watcher(home, Prefixes=[folder])
     arn = sm.create_secret(Name=name, SecretString="a")["ARN"]
     sm.put_secret_value(SecretId=name, SecretString="b")
@@ -140,16 +148,19 @@ def test_create_update_delete_and_restore_are_reported_but_reads_are_not(home, f
 
 
 def test_many_changes_are_paginated(home, folder):
-    watcher, names = Watcher(home, Prefixes=[folder]), [f"{folder}{number}" for number in range(260)]
+    watcher = Watcher(home, Prefixes=[folder])
+    names = [f"{folder}{number}" for number in range(260)]
     for name in names:
         assert home.call("CreateSecret", {"Name": name, "ClientRequestToken": new_token()}).status == 200
     assert [watcher.names() for _ in range(3)] == [names[:250], names[250:], []]
 
 
 def test_only_readable_secrets_and_versions_are_reported(home, folder):
-    sm, reader = home.client(), user(home)
+    sm = home.client()
+    reader = user(home)
     allow(home, reader, read_statement(Condition={"StringEquals": {"aws:ResourceTag/team": "a", "secretsmanager:VersionStage": "AWSCURRENT"}}))
-    watcher, tags = Watcher(home, reader, Prefixes=[folder]), [{"Key": "team", "Value": "a"}]
+    watcher = Watcher(home, reader, Prefixes=[folder])
+    tags = [{"Key": "team", "Value": "a"}]
     connection = watcher.begin()
     sm.create_secret(Name=folder + "other", SecretString="a")
     sm.create_secret(Name=folder + "locked", SecretString="a", Tags=tags, KmsKeyId=make_key(home))
@@ -163,7 +174,8 @@ def test_only_readable_secrets_and_versions_are_reported(home, folder):
 
 
 def test_another_account_sees_changes_only_to_shared_secrets(home, folder):
-    sm, outsider = home.client(), neighbour(home)
+    sm = home.client()
+    outsider = neighbour(home)
     key = make_key(home, let(outsider.arn, "kms:Decrypt"))
     arns = [sm.create_secret(Name=folder + name, SecretString="a", KmsKeyId=key)["ARN"] for name in ("shared", "private")]
     sm.put_resource_policy(SecretId=arns[0], ResourcePolicy=policy(let(outsider.arn, READ)))
@@ -175,7 +187,9 @@ def test_another_account_sees_changes_only_to_shared_secrets(home, folder):
 
 
 def test_waiting_calls_get_no_changes_after_access_is_revoked(home, folder):
-    sm, iam, name = home.client(), home.client(service="iam"), folder + "s"
+    sm = home.client()
+    iam = home.client(service="iam")
+    name = folder + "s"
     sm.create_secret(Name=name, SecretString="a")
     kept, by_policy, by_secret, by_key, by_deny = (user(home, READ) for _ in range(5))
     watchers = [Watcher(home, who, SecretIds=[name]) for who in (by_policy, by_secret, by_key, by_deny, kept)]
@@ -193,7 +207,8 @@ def test_waiting_calls_get_no_changes_after_access_is_revoked(home, folder):
 
 
 def test_ended_sessions_get_no_changes_and_cursors_survive_key_rotation(home, folder):
-    sm, watcher = home.client(), Watcher(home, session(home), Prefixes=[folder])
+    sm = home.client()
+    watcher = Watcher(home, session(home), Prefixes=[folder])
     sm.create_secret(Name=folder + "a")
     sm.delete_secret(SecretId=folder + "a", ForceDeleteWithoutRecovery=True)
     idle = Watcher(home, watcher.who, Prefixes=[folder])
@@ -208,7 +223,8 @@ def test_ended_sessions_get_no_changes_and_cursors_survive_key_rotation(home, fo
 
 
 def test_replica_changes_are_reported_and_cursors_are_per_region(regions, folder):
-    sm, name = regions.home.client(), folder + "s"
+    sm = regions.home.client()
+    name = folder + "s"
     watcher = Watcher(regions.away, Prefixes=[folder])
     regions.replicated(name, "a")
     assert watcher.names() == [name]

@@ -39,11 +39,14 @@ class Platform:
     """A registered OIDC provider, and a role for its service account `app` that may read one secret."""
 
     def __init__(self, node: Node, folder: Path) -> None:
-        self.node, self.folder = node, folder
+        self.node = node
+        self.folder = folder
         self.provider = IdentityProvider(folder, f"{new_name('')}.example.org".lower())
         iam = node.client(service="iam")
         self.arn = iam.create_open_id_connect_provider(Url=self.provider.url, ClientIDList=["sts.amazonaws.com"])["OpenIDConnectProviderArn"]
-        self.secret, self.value, name = new_name(), new_value(), new_name("")
+        self.secret = new_name()
+        self.value = new_value()
+        name = new_name("")
         node.client().create_secret(Name=self.secret, SecretString=self.value)
         condition = {"StringEquals": {f"{self.provider.host}:sub": "system:serviceaccount:default:app"}}
         self.role = iam.create_role(
@@ -103,7 +106,8 @@ def test_sdk_cli_and_agent_use_the_web_identity_token_file(platform):
 
 
 def test_invalid_tokens_are_refused(platform, tmp_path):
-    provider, now = platform.provider, int(time.time())
+    provider = platform.provider
+    now = int(time.time())
     genuine = provider.token()
     assert platform.refused(genuine) == "InvalidIdentityToken"  # no keys yet
     assert platform.register().returncode == 0
@@ -125,7 +129,8 @@ def test_operator_registers_provider_keys(platform, tmp_path):
     )
     assert json.loads(done.stdout) == {"keys": [platform.provider.key_id], "provider": platform.arn}
 
-    page, missing = tmp_path / "page", tmp_path / "missing"
+    page = tmp_path / "page"
+    missing = tmp_path / "missing"
     page.write_text("<html>404</html>")
     assert f"'{page}' is of no use: the key set is not valid JSON, in line 1" in refusal(platform.register(page))
     assert "No such file" in refusal(platform.register(missing))

@@ -62,10 +62,15 @@ class Scene:
     """
 
     def __init__(self, node):
-        self.node, self.iam, self.name = node, node.client(service="iam"), new_name("")
+        self.node = node
+        self.iam = node.client(service="iam")
+        self.name = new_name("")
         self.key = make_key(node)
         self.secret = secret(node, KmsKeyId=self.key, Tags=[{"Key": "team", "Value": "red"}])
-        self.plain, self.member, self.bounded, self.other = user(node), user(node), user(node), neighbour(node)
+        self.plain = user(node)
+        self.member = user(node)
+        self.bounded = user(node)
+        self.other = neighbour(node)
         self.iam.create_group(GroupName=self.name)
         self.iam.add_user_to_group(GroupName=self.name, UserName=name(self.member.arn))
         self.boundary = self.iam.create_policy(PolicyName=self.name, PolicyDocument=policy(statement("Allow", "*")))["Policy"]["Arn"]
@@ -115,7 +120,8 @@ def is_met_locally(condition):
 
 @LONG
 def test_listing_matches_real_calls_of_each_principal(node):
-    scene, seen = Scene(node), set()
+    scene = Scene(node)
+    seen = set()
     for seed in range(20):
         scene.shuffle(random.Random(seed))
         found = who_can(node, scene.secret)
@@ -128,8 +134,13 @@ def test_listing_matches_real_calls_of_each_principal(node):
 
 
 def test_each_grant_names_its_statement_and_conditions(node):
-    arn, iam, group = secret(node), node.client(service="iam"), new_name("")
-    member, remote_worker, sharer, denied = user(node), user(node), user(node), user(node)
+    arn = secret(node)
+    iam = node.client(service="iam")
+    group = new_name("")
+    member = user(node)
+    remote_worker = user(node)
+    sharer = user(node)
+    denied = user(node)
     iam.create_group(GroupName=group)
     iam.put_group_policy(GroupName=group, PolicyName="read", PolicyDocument=policy(statement("Allow", READ, arn, Sid="Ours")))
     for who in (member, denied):
@@ -154,8 +165,12 @@ def test_each_grant_names_its_statement_and_conditions(node):
 
 
 def test_role_is_listed_with_the_principals_that_may_assume_it(node):
-    arn, iam, other = secret(node, Tags=[{"Key": "team", "Value": "red"}]), node.client(service="iam"), neighbour(node)
-    named, allowed, outsider = user(node), user(node, "sts:*"), user(node)
+    arn = secret(node, Tags=[{"Key": "team", "Value": "red"}])
+    iam = node.client(service="iam")
+    other = neighbour(node)
+    named = user(node)
+    allowed = user(node, "sts:*")
+    outsider = user(node)
     by_team = statement("Allow", READ, arn, Condition={"StringEquals": {"aws:ResourceTag/team": "${aws:PrincipalTag/team}"}})
     lambda_ = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "lambda.amazonaws.com"}}
     outside = trusting(other.arn, Condition={"StringEquals": {"sts:ExternalId": "sesame"}})
@@ -165,7 +180,8 @@ def test_role_is_listed_with_the_principals_that_may_assume_it(node):
         iam.put_role_policy(RoleName=name(made), PolicyName="work", PolicyDocument=policy(by_team))
         return made
 
-    tagged, untagged = role(trusting([ACCOUNT, named.arn], "sts:TagSession"), lambda_, outside), role(trusting(ACCOUNT))
+    tagged = role(trusting([ACCOUNT, named.arn], "sts:TagSession"), lambda_, outside)
+    untagged = role(trusting(ACCOUNT))
     found = who_can(node, arn)
     assert untagged not in found and "is ${aws:PrincipalTag/team}" in find_grant(found, tagged)["only_if"][0]
     trusted = {one["principal"]: one["only_if"] for one in found[tagged]["assumed_by"]}
@@ -179,8 +195,12 @@ def test_role_is_listed_with_the_principals_that_may_assume_it(node):
 
 
 def test_kms_key_limits_who_can_read_values(node):
-    other, kms, sm = neighbour(node), node.client(service="kms"), node.client()
-    guest, reader, key = user(node, "*", of=other), user(node, READ), make_key(node)
+    other = neighbour(node)
+    kms = node.client(service="kms")
+    sm = node.client()
+    guest = user(node, "*", of=other)
+    reader = user(node, READ)
+    key = make_key(node)
     arn = secret(node)
     sm.put_resource_policy(SecretId=arn, ResourcePolicy=policy(let("*", READ)))
     assert "*" not in who_can(node, arn), "values under the default key are never shared"
@@ -204,7 +224,8 @@ def test_kms_key_limits_who_can_read_values(node):
 
 
 def test_caller_learns_nothing_about_other_accounts_or_hidden_secrets(node):
-    tenant, other = neighbour(node), neighbour(node)
+    tenant = neighbour(node)
+    other = neighbour(node)
     insider = user(node, "*", of=other)
     key = other.kms.create_key(Policy=policy(let(other.arn, "kms:*", Sid="Private"), let(tenant.arn, "kms:*", Condition=HERE)))["KeyMetadata"]["Arn"]
     arn = tenant.sm.create_secret(Name="ours", SecretString="x", KmsKeyId=key)["ARN"]
@@ -229,7 +250,9 @@ def test_ambiguous_or_unknown_secret_name_is_refused(node):
 
 @LONG
 def test_many_principals_are_paginated(own_node):
-    node, iam, arn = own_node, own_node.client(service="iam"), secret(own_node)
+    node = own_node
+    iam = own_node.client(service="iam")
+    arn = secret(own_node)
     users = {iam.create_user(UserName=f"user-{number}")["User"]["Arn"] for number in range(210)}
     ours = {"StringEquals": {"aws:PrincipalAccount": ACCOUNT}}
     role = iam.create_role(RoleName="open", AssumeRolePolicyDocument=policy(trusting("*", Condition=ours)))["Role"]["Arn"]

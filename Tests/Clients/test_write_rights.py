@@ -35,9 +35,13 @@ class Writer:
 
     def __init__(self, cluster, name):
         leader, (self.follower, _) = cluster.leader_and_others()
-        self.sm, self.iam, self.name = leader.client(), leader.client(service="iam"), name
+        self.sm = leader.client()
+        self.iam = leader.client(service="iam")
+        self.name = name
         ann = user(leader)
-        self.arn, self.user, self.key = ann.arn, ann.arn.rpartition("/")[2], ann.credentials["AccessKeyId"]
+        self.arn = ann.arn
+        self.user = ann.arn.rpartition("/")[2]
+        self.key = ann.credentials["AccessKeyId"]
         self.signer = with_options(leader.signer, access_key_id=self.key, secret_access_key=ann.credentials["SecretAccessKey"])
         self.allow()
         self.create()

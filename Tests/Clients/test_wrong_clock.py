@@ -115,7 +115,10 @@ def served_certificate(node: Node) -> dict:
 
 def test_leader_whose_clock_jumps_ahead_deletes_nothing_and_steps_down(cluster):
     leader, (other, _) = cluster.leader_and_others()
-    secrets, kms, name, number = other.client(), other.client(service="kms"), new_name(), cluster.number(leader)
+    secrets = other.client()
+    kms = other.client(service="kms")
+    name = new_name()
+    number = cluster.number(leader)
     secrets.create_secret(Name=name, SecretString=new_value())
     secrets.delete_secret(SecretId=name, RecoveryWindowInDays=7)
     key = kms.create_key()["KeyMetadata"]["KeyId"]
@@ -155,7 +158,8 @@ def test_node_with_a_wrong_clock_is_unhealthy(cluster):
 
 def test_a_follower_whose_clock_is_behind_shortens_no_recovery_window(cluster):
     leader, (node, _) = cluster.leader_and_others()
-    name, value = new_name(), new_value()
+    name = new_name()
+    value = new_value()
     leader.client().create_secret(Name=name, SecretString=value)
     with skewed_clock(node, -8):
         # Also sign with the node's wrong time, because SDKs adopt the time of a server that rejects their signature.
@@ -170,7 +174,8 @@ def test_follower_whose_clock_is_ahead_creates_no_future_timestamps(cluster):
     leader, (node, _) = cluster.leader_and_others()
     name = new_name()
     leader.client().create_secret(Name=name, SecretString=new_value())
-    certificate, log = served_certificate(node), logged_since(node)
+    certificate = served_certificate(node)
+    log = logged_since(node)
     with skewed_clock(node, 500):
         ahead = with_options(node.signer, skew=timedelta(days=500))
         assert node.call("PutSecretValue", {"SecretId": name, "SecretString": "x", "ClientRequestToken": "8" * 32}, by=ahead).status == 400

@@ -63,7 +63,8 @@ class Console:
     """One browser window. Controls are located by their accessible names."""
 
     def __init__(self, browser: Browser, node: Node, by_keyboard: bool = False) -> None:
-        self.node, self.by_keyboard = node, by_keyboard
+        self.node = node
+        self.by_keyboard = by_keyboard
         self.context = browser.new_context(ignore_https_errors=True, permissions=["clipboard-read", "clipboard-write"])
         self.context.set_default_timeout(TIMEOUT_MILLISECONDS)
         # Uncaught errors, Content Security Policy violations and console output. The browser's own line about a failed
@@ -72,7 +73,8 @@ class Console:
         self._attach(self.context.new_page())
 
     def _attach(self, page: Page) -> None:
-        self.page, self.requests = page, []
+        self.page = page
+        self.requests = []
         self.page.on("request", lambda request: self.requests.append(request))
         self.page.on("pageerror", lambda error: self.complaints.append(str(error)))
         self.page.on("console", lambda line: None if line.text.startswith("Failed to load resource") else self.complaints.append(line.text))

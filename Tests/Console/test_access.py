@@ -153,7 +153,8 @@ def test_user_list_searches_substrings_and_loads_details_only_for_the_visible_pa
 
 def test_disabled_buttons_name_the_missing_permission(console, iam, user, name):
     key = user(document(["iam:Get*", "iam:ListUsers", "iam:ListRoles", "iam:List*Policies", "iam:ListAccessKeys"], Resource="*"))
-    me, key_id = key["UserName"], key["AccessKeyId"]
+    me = key["UserName"]
+    key_id = key["AccessKeyId"]
     iam.create_role(RoleName=name, AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT}))
     console.load("access", "users", q=me).sign_in(key).lacks("Create user", "iam:CreateUser")
     expect(console.row(me)).to_contain_text("Needs iam:ListGroupsForUser")
@@ -197,7 +198,8 @@ def test_form_grants_a_role_to_a_group_and_sessions_can_be_ended(console, node, 
     again = conclave("sign-in", "grant", "--group", "支払${x}", "--role", name, "--require-mfa", "--format", "json", **node.client_environment())
     assert json.loads(again.stdout)["changed"] is False
 
-    ann, bob = f"<b>ann-{name[-8:]}@example.org", f"bob-{name[-8:]}@example.org"
+    ann = f"<b>ann-{name[-8:]}@example.org"
+    bob = f"bob-{name[-8:]}@example.org"
     other = f"other-{name[-8:]}"
     for email in (ann, bob):
         provider.add_person(email[:-12], email=email, email_verified=True, groups=["支払${x}", other], amr=["otp"])

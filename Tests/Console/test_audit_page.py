@@ -53,8 +53,10 @@ def shop(cluster, node, sm, iam):
     """Creates audit records: Ann reads `db` through each node, is denied `card`, and requests a secret that does not
     exist.
     """
-    folder, ann = new_name("shop-"), new_name("ann-")
-    db, card = f"{folder}/db", f"{folder}/card"
+    folder = new_name("shop-")
+    ann = new_name("ann-")
+    db = f"{folder}/db"
+    card = f"{folder}/card"
     arn = sm.create_secret(Name=db, SecretString="x")["ARN"]
     sm.create_secret(Name=card, SecretString="x")
     iam.create_user(UserName=ann)
@@ -274,7 +276,8 @@ def test_the_count_and_the_export_state_their_limits(window, fresh_node):
 
 @LONG
 def test_accessibility_and_layout(window, fresh_node):
-    sm, iam = fresh_node.client(), fresh_node.client(service="iam")
+    sm = fresh_node.client()
+    iam = fresh_node.client(service="iam")
     names = ["prod/payments/db", "prod/payments/third-party/stripe-api-key", "prod/shop/session-key", "staging/shop/db"]
     for name in names:
         sm.create_secret(Name=name, SecretString="x")

@@ -22,7 +22,8 @@ SECRETS = {
 @pytest.fixture(scope="module")
 def folders(sm):
     top = new_name("app-")[:10]
-    left, right = f"{top}/staging/", f"{top}/prod/"
+    left = f"{top}/staging/"
+    right = f"{top}/prod/"
     for name, sides in SECRETS.items():
         for folder, members in zip((left, right), sides):
             if members:
@@ -103,7 +104,8 @@ def test_inaccessible_secrets_are_reported_as_neither_missing_nor_equal(console,
 @LONG
 def test_permission_from_a_resource_policy_keeps_buttons_enabled(window, user, sm, name):
     key = user(policy({"Effect": "Allow", "Action": "secretsmanager:DescribeSecret", "Resource": "*"}))
-    actions, caller = ["secretsmanager:GetSecretValue", "secretsmanager:TagResource"], f"arn:aws:iam::{ACCOUNT}:user/{key['UserName']}"
+    actions = ["secretsmanager:GetSecretValue", "secretsmanager:TagResource"]
+    caller = f"arn:aws:iam::{ACCOUNT}:user/{key['UserName']}"
     for path in ("a/db", "a/mail", "b/db"):
         sm.create_secret(Name=f"{name}/{path}", SecretString='{"host": "h"}')
     for path in ("a/db", "b/db"):

@@ -89,7 +89,8 @@ def test_list_browses_folders_and_searches_substrings(console, shop):
 
 @LONG
 def test_search_text_never_enters_a_url_and_is_cleared_at_sign_out(window, shop):
-    console, leaked = window().load("secrets", folder=shop).sign_in(), new_value()
+    console = window().load("secrets", folder=shop).sign_in()
+    leaked = new_value()
     console.enter("Search", leaked)
     console.sees("No secret matches", leaked)
     addresses = [console.page.url]
@@ -103,7 +104,8 @@ def test_search_text_never_enters_a_url_and_is_cleared_at_sign_out(window, shop)
 
 @LONG
 def test_the_list_does_not_wait_for_counts(window, shop):
-    console, held = window(), []
+    console = window()
+    held = []
     console.page.route(f"{console.node.endpoint}/", lambda route: held.append(route) if "Counts" in route.request.post_data else route.fallback())
     console.load("secrets", folder=shop).sign_in().lists(["prod/", "staging/"])
     console.misses("in all")
@@ -143,7 +145,9 @@ def test_list_shows_the_actual_rotation_state(window, node, sm, name):
         sm.rotate_secret(SecretId=f"{name}/{leaf}", RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30})
         return function
 
-    good, broken, _ = start("good"), start("broken"), start("stuck")
+    good = start("good")
+    broken = start("broken")
+    _ = start("stuck")
     Turn(node, broken).end("the database refuses")
     for _ in range(4):
         Turn(node, good).work(new_value()).end()
@@ -259,7 +263,8 @@ def test_bulk_tag_delete_and_restore_report_each_failure(console, sm, user, name
 
 @LONG
 def test_bulk_replication_reports_the_other_regions_error(window, by_keyboard, regions, name):
-    names, there = [f"{name}/free", f"{name}/taken"], regions.away.client()
+    names = [f"{name}/free", f"{name}/taken"]
+    there = regions.away.client()
     for each in names:
         regions.home.client().create_secret(Name=each, SecretString=each)
     there.create_secret(Name=names[1], SecretString="in the way")
@@ -279,7 +284,8 @@ def test_bulk_replication_reports_the_other_regions_error(window, by_keyboard, r
 @LONG
 def test_cancelled_bulk_replication_reports_no_success(window, regions, name):
     regions.home.client().create_secret(Name=f"{name}/a", SecretString="a")
-    console, held = window(regions.home).load("secrets", folder=f"{name}/").sign_in(), []
+    console = window(regions.home).load("secrets", folder=f"{name}/").sign_in()
+    held = []
     console.tick("Select all on this page")
     console.press("Replicate selected")
     console.enter("Region", AWAY)

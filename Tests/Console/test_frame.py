@@ -48,7 +48,8 @@ def test_back_keeps_a_draft_until_it_is_submitted_or_discarded(console, name):
 
 @LONG
 def test_draft_is_dropped_if_its_save_finishes_after_back(window, name):
-    console, held = window().load("keys").sign_in(), []
+    console = window().load("keys").sign_in()
+    held = []
     console.go("new")
     console.enter("Name", name)
     console.enter("Value of row 1", new_value())
@@ -97,7 +98,8 @@ def test_saving_a_dialog_keeps_unsaved_input_on_the_page(console, sm, iam, name)
 @LONG
 def test_input_typed_during_a_refresh_is_kept(window, sm, name):
     sm.create_secret(Name=name, SecretString="x")
-    console, held = window().load("secrets", name, "permissions").sign_in(), []
+    console = window().load("secrets", name, "permissions").sign_in()
+    held = []
     console.front.wait_for()
     console.page.route("**/*", lambda route: held.append(route) if "DescribeSecret" in str(route.request.headers) and not held else route.fallback())
     with console.page.expect_request(lambda request: "DescribeSecret" in str(request.headers)):

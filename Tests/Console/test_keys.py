@@ -11,7 +11,8 @@ pytestmark = pytest.mark.about("kms")
 
 
 def test_key_is_created_rotated_used_and_disabled(console, node, sm, name):
-    kms, alias = node.client(service="kms"), f"alias/{name}"
+    kms = node.client(service="kms")
+    alias = f"alias/{name}"
     sm.create_secret(Name=name, SecretString=new_value())
     console.load("keys").sign_in().press("Create key")
     console.enter("Alias", name)
@@ -85,7 +86,8 @@ def test_concurrently_changed_key_policy_is_not_overwritten(window, node):
 def test_failure_is_shown_even_after_leaving_the_page(window, node):
     kms = node.client(service="kms")
     key = kms.create_key()["KeyMetadata"]["KeyId"]
-    console, held = window().load("keys").sign_in(), []
+    console = window().load("keys").sign_in()
+    held = []
     console.page.route("**/*", lambda route: held.append(route) if "ableKey" in str(route.request.headers) else route.fallback())
     for presses in (["Disable", "Disable"], ["Enable"]):
         console.go("keys", key)

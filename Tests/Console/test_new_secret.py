@@ -65,14 +65,16 @@ def test_a_name_and_a_generated_value_are_enough(console, sm, name):
 
 
 def test_generator_is_unbiased_and_uses_every_character_class(window):
-    page, alphabet = window().load().page, "".join(map(chr, range(48, 110)))
+    page = window().load().page
+    alphabet = "".join(map(chr, range(48, 110)))
     assert set(page.evaluate(SHORT_DRAWS)) == {"ab", "ba"}
     assert Counter(page.evaluate(COUNTED_DRAW, alphabet)) == dict.fromkeys(alphabet, 12)
 
 
 @LONG
 def test_form_and_generated_code_create_the_same_secret(console, node, sm, name, tmp_path):
-    value, description = new_value(), """It's "${quoted}" $(not run) \\"""
+    value = new_value()
+    description = """It's "${quoted}" $(not run) \\"""
     console.load("new").sign_in().enter("Name", name)
     console.press("Database login")
     for label, text in {"User name": "app", "Password": value, "Host": "db.invalid", "Port": "5432"}.items():

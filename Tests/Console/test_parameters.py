@@ -58,7 +58,9 @@ def test_list_has_folders_search_and_pagination(console, node, ssm, path):
 
 
 def test_secure_string_is_created_read_edited_and_deleted(console, ssm, path):
-    name, value, newer = f"{path}/token", new_value(), new_value()
+    name = f"{path}/token"
+    value = new_value()
+    newer = new_value()
     put(ssm, f"{path}/taken")
     console.load("parameters", folder=path).sign_in()
     console.press("Store a new parameter")
@@ -130,7 +132,8 @@ def test_history_compares_labels_and_restores_versions(console, ssm, path):
     def labels():
         return [version["Labels"] for version in history(ssm, path)]
 
-    old, new = put(ssm, path), put(ssm, path, Type="SecureString")
+    old = put(ssm, path)
+    new = put(ssm, path, Type="SecureString")
     console.load("parameters", path, "history").sign_in()
     console.press("Compare version 1")
     console.sees("Changed")
@@ -159,7 +162,8 @@ def test_history_compares_labels_and_restores_versions(console, ssm, path):
 
 @LONG
 def test_details_and_tags_are_editable_and_markup_is_escaped(console, ssm, path):
-    name, hourly = f"{path}/motd", parameter_policy("NoChangeNotification", After="36", Unit="Hours")
+    name = f"{path}/motd"
+    hourly = parameter_policy("NoChangeNotification", After="36", Unit="Hours")
     put(ssm, name, Value=MARKUP, Description=MARKUP, Tier="Advanced", Policies=json.dumps([hourly]), Tags=tag_list(old="x"))
     console.load("parameters", folder=path).sign_in()
     console.sees(MARKUP, "old=x")

@@ -117,7 +117,8 @@ def test_the_resource_policy_is_built_checked_and_saved(console, sm, iam, name, 
 @LONG
 def test_editing_the_policy_clears_earlier_check_results(window, iam, name, secret):
     reader = iam.create_user(UserName=name)["User"]["Arn"]
-    console, held = window().load("secrets", secret, "permissions").sign_in(), []
+    console = window().load("secrets", secret, "permissions").sign_in()
+    held = []
     editor = console.page.get_by_label("Policy", exact=True)
     editor.fill(document(READ, Principal={"AWS": reader}, Resource="*"))
     console.enter("ARN of a user or role", reader)

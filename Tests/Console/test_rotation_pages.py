@@ -36,7 +36,8 @@ def iam(node):
 
 @LONG
 def test_a_failing_rotation_is_retried_paused_and_resumed(console, node, sm, name):
-    function, value = begin(node, name), new_value()
+    function = begin(node, name)
+    value = new_value()
     console.load("secrets", name, "rotation").sign_in()
     console.sees("The step createSecret waits for a runner.", "conclave function runner")
     Turn(node, function).end(MARKUP)
@@ -173,7 +174,8 @@ def test_accessibility_and_layout(window, fresh_node):
     def function(name, kind, secret):
         return command(node, "function", "create", name, "--kind", kind, "--secret", secret).stdout.strip()
 
-    cache, orders = function("shop-cache", "valkey", "*/cache"), function("orders-db", "postgresql-alternating-users", "prod/payments/*")
+    cache = function("shop-cache", "valkey", "*/cache")
+    orders = function("orders-db", "postgresql-alternating-users", "prod/payments/*")
     for secret, expression in (("prod/shop/cache", "cron(0 2 ? 1/3 SUN#1 *)"), ("staging/shop/cache", "rate(12 hours)")):
         finish(node, begin(node, secret, cache, expression))
     begin(node, "prod/auth/jwt-signing-key", function("signing-key", "generated", "prod/auth/*"), "rate(90 days)")

@@ -56,7 +56,8 @@ def function_config(node, iam, name):
     """Returns a function's settings, policy and role as JSON, with its name masked so that two functions can be
     compared.
     """
-    functions, role = node.client(service="lambda"), f"{name}@{node.region}"
+    functions = node.client(service="lambda")
+    role = f"{name}@{node.region}"
     settings = functions.get_function_configuration(FunctionName=name)
     parts = [
         [settings.get(member) for member in ("Handler", "Runtime", "Timeout", "MemorySize", "Role", "Environment")],

@@ -26,7 +26,9 @@ def value_of(sm, name):
 
 
 def test_members_are_revealed_and_copied_one_by_one(console, sm, reader, name):
-    password, token, name = new_value(), new_value(), f"{name}/db"
+    password = new_value()
+    token = new_value()
+    name = f"{name}/db"
     text = f'{{"password": "{password}", "token": "{token}", "id": 12345678901234567890, "2": 1.0}}'
     sm.create_secret(Name=name, SecretString=text)
     console.page.clock.install()
@@ -75,7 +77,9 @@ def test_read_only_user_sees_the_permission_that_each_change_needs(window, sm, r
 
 @LONG
 def test_snippets_work_with_special_characters_in_names(console, node, sm, name, tmp_path):
-    name, key, value = f"-{name}/=1+@", """it's "$(touch run)" #a.b\\*ü""", new_value()
+    name = f"-{name}/=1+@"
+    key = """it's "$(touch run)" #a.b\\*ü"""
+    value = new_value()
     text = json.dumps({key: value, "line\nend": ""})
     sm.create_secret(Name=name, SecretString=text)
     (tmp_path / "conclave").symlink_to(executable())
@@ -111,7 +115,9 @@ def test_snippets_work_with_special_characters_in_names(console, node, sm, name,
 
 
 def test_value_is_edited_compared_and_rolled_back(console, node, sm, user, name):
-    old, token, creator = new_value(), new_value(), user(document("secretsmanager:*", Resource="*"))
+    old = new_value()
+    token = new_value()
+    creator = user(document("secretsmanager:*", Resource="*"))
     text = json.dumps({"password": old, "token": token})
     first = as_somebody(node, creator).create_secret(Name=name, SecretString=text)["VersionId"]
     console.load("secrets", name).sign_in().press("Edit value")
@@ -279,7 +285,8 @@ def test_details_and_tags_are_edited_and_deletion_is_undone(console, sm, name):
 
 @LONG
 def test_a_replica_fails_is_retried_and_promoted(window, by_keyboard, regions, name):
-    there, value = regions.away.client(), new_value()
+    there = regions.away.client()
+    value = new_value()
     there.create_secret(Name=name, SecretString="in the way")
     home = window(regions.home, by_keyboard).load("new").sign_in()
     home.press("Plain text")
@@ -323,7 +330,8 @@ def test_a_replica_in_another_account_is_shown(window, node):
 
 @LONG
 def test_accessibility_and_layout(window, sm, regions):
-    name, tags = "prod/billing/database", [{"Key": "team", "Value": "billing"}, {"Key": "conclave:expires", "Value": "2040-01-01"}]
+    name = "prod/billing/database"
+    tags = [{"Key": "team", "Value": "billing"}, {"Key": "conclave:expires", "Value": "2040-01-01"}]
     first = sm.create_secret(Name=name, Description="The login of the billing service", SecretString=json.dumps(LOGIN), Tags=tags)["VersionId"]
     sm.put_secret_value(SecretId=name, SecretString=json.dumps({**LOGIN, "password": "another example", "ssl": True}))
     console = window().load("secrets", name).sign_in()

@@ -67,7 +67,8 @@ def session_call(node, session, operation):
 
 def test_signing_out_revokes_all_credentials_of_one_session_on_every_node(cluster, node, user):
     key = user(document("iam:GetUser", Resource="*"))
-    first, other = console_session(node, key), console_session(node, key)
+    first = console_session(node, key)
+    other = console_session(node, key)
     renewed = session_call(node, first, "RenewConsoleSession")
     assert (renewed["AccessKeyId"], renewed["ExpiresIn"]) == (first["AccessKeyId"], 3600) and renewed["SessionToken"] != first["SessionToken"]
     clients = [as_somebody(each, session, "iam") for each in cluster.nodes for session in (first, renewed)]

@@ -25,7 +25,9 @@ def test_a_wrong_key_is_explained_and_a_pasted_one_works(console, node):
 
 
 def test_browser_stores_no_secret_and_values_and_sessions_time_out(window, node, sm, name):
-    value, console, requests = new_value(), window(), []
+    value = new_value()
+    console = window()
+    requests = []
     sm.create_secret(Name=name, SecretString=value)
     console.page.on("request", lambda request: requests.append(request))
     # Request signing must work even if the browser's clock is wrong.
@@ -65,7 +67,8 @@ def test_browser_stores_no_secret_and_values_and_sessions_time_out(window, node,
 
 @LONG
 def test_tabs_share_a_session_until_the_idle_timeout(window, cluster, sm, name):
-    value, console = new_value(), window()
+    value = new_value()
+    console = window()
     sm.create_secret(Name=name, SecretString=value)
     console.context.clock.install()
     waiting = console.new_tab().load()
@@ -185,7 +188,8 @@ def test_second_required_permission_is_named(window, node, sm, user, name):
 
 def test_markup_is_escaped(window, sm):
     """The API rejects markup in a name, so the test injects it through a mocked response."""
-    name, console = "javascript/onerror=alert@1/../+", window()
+    name = "javascript/onerror=alert@1/../+"
+    console = window()
     made = sm.create_secret(Name=name, Description=HOSTILE, SecretString=json.dumps({HOSTILE: HOSTILE, "__proto__": "kept"}))
     sm.tag_resource(SecretId=name, Tags=[{"Key": HOSTILE, "Value": HOSTILE}])
     sm.update_secret_version_stage(SecretId=name, VersionStage=HOSTILE, MoveToVersionId=made["VersionId"])

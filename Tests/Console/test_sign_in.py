@@ -41,7 +41,9 @@ def administer(node, *arguments):
 @pytest.fixture
 def person(public, provider, node, sm, iam, name):
     """A person whose group has the same name as their role, and a secret that they may read."""
-    sub, role, value = new_name("sub-")[:20], new_name("role-")[:20], new_value()
+    sub = new_name("sub-")[:20]
+    role = new_name("role-")[:20]
+    value = new_value()
     provider.add_person(sub, email=f"{sub}@example.org", email_verified=True, groups=[role])
     administer(node, "grant", "--group", role, "--role", role)
     iam.put_role_policy(RoleName=role, PolicyName="work", PolicyDocument=document("secretsmanager:*", Resource="*"))
@@ -69,7 +71,8 @@ def assert_can_read(console, person):
 
 
 def test_session_survives_reloads_and_node_failures_until_sign_out(window, public, cluster, node, person, revive):
-    console, answers = window(node), []
+    console = window(node)
+    answers = []
     console.context.clock.install()
     console.context.on("response", lambda answer: answers.append(answer.status) if answer.url.endswith("/v1/token") else None)
     console.load("secrets", person.secret)
@@ -116,7 +119,8 @@ def test_session_survives_reloads_and_node_failures_until_sign_out(window, publi
 
 @LONG
 def test_ended_session_keeps_input_and_a_revoked_grant_is_explained(window, public, node, sm, person):
-    console, value = window(public), new_value()
+    console = window(public)
+    value = new_value()
     console.context.clock.install()
     sign_in(console.load("secrets", person.secret), person).press("Edit value")
     console.front.get_by_role("textbox").fill(value)
@@ -212,7 +216,9 @@ def test_later_sign_in_wins_in_all_tabs(window, public, node, person):
 @pytest.mark.parametrize("way", [(), ("--remote",)], ids=["same-device", "remote"])
 def test_cli_signs_in_through_the_browser(window, node, provider, person, tmp_path, way):
     """Only a real browser applies the page's Content Security Policy to the redirect to the CLI's local port."""
-    console, laptop, code = window(), Laptop(tmp_path, node, Browser(node, provider)), ""
+    console = window()
+    laptop = Laptop(tmp_path, node, Browser(node, provider))
+    code = ""
     laptop.add_profile()
     with laptop.start("login", "--profile", "conclave", *way) as process:
         console.page.goto(address(process))

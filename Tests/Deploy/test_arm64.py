@@ -48,7 +48,8 @@ def registers(content: bytes) -> list[int]:
 @pytest.mark.skipif(not shutil.which("qemu-aarch64"), reason="not installed: qemu-user")
 def test_checksum_uses_crc_instructions_only_if_the_cpu_has_them(tmp_path: Path) -> None:
     assert registers(b"123456789")[-1] ^ 0xFFFFFFFF == 0xE3069283
-    program, content = tmp_path / "program", random.Random(1).randbytes(1000)
+    program = tmp_path / "program"
+    content = random.Random(1).randbytes(1000)
     (tmp_path / "content").write_bytes(content)
     run(
         "clang", "--target=aarch64-linux-gnu", "-O2", "-Wall", "-Werror", "-static", "-fuse-ld=lld", "-Wl,--wrap=getauxval", f"-I{SOURCE}/include",

@@ -89,7 +89,8 @@ def test_manual_leads_to_a_first_secret_and_purge_keeps_data_unless_confirmed(ma
 def test_another_machine_joins_as_the_manual_says(make_machine: Callable[[], Machine], package: Path) -> None:
     settings, make_cluster = blocks("1. Start three nodes", PRODUCTION)
     make_token, take_token, settings_to_join, start = blocks("Add a node", PRODUCTION)
-    first, second = make_machine(), make_machine()
+    first = make_machine()
+    second = make_machine()
 
     def prepare(machine: Machine, number: int, text: str) -> None:
         """Installs and configures a machine. Both machines share one loopback network, with a different address each.

@@ -34,8 +34,10 @@ def environment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict]:
     """Starts a registry, and yields the environment variables for publishing to it."""
     if not shutil.which("skopeo"):
         pytest.skip("skopeo is not there; ./Tests/run --deploy installs it")
-    folder, (port,) = tmp_path_factory.mktemp("registry"), free_ports(1)
-    authority, address = Authority(folder), f"127.0.0.1:{port}"
+    folder = tmp_path_factory.mktemp("registry")
+    (port,) = free_ports(1)
+    authority = Authority(folder)
+    address = f"127.0.0.1:{port}"
     certificate, key = map(str, authority.issue())
     (folder / "config.yaml").write_text(yaml.safe_dump({
         "version": 0.1, "storage": {"filesystem": {"rootdirectory": str(folder / "data")}},
@@ -107,7 +109,8 @@ def test_release_has_images_for_both_architectures_and_a_chart_that_uses_them(en
 
 
 def test_invalid_release_input_is_refused(environment: dict, dists: tuple, tmp_path: Path) -> None:
-    own, other = dists[0], shutil.copytree(dists[1], tmp_path / "other")
+    own = dists[0]
+    other = shutil.copytree(dists[1], tmp_path / "other")
 
     def refusal(**changes: str) -> str:
         done = publish(environment | changes, tmp_path / "release", own, other)
@@ -126,6 +129,7 @@ def test_invalid_release_input_is_refused(environment: dict, dists: tuple, tmp_p
 
 
 def test_packaged_chart_renders_like_its_source_folder(files: Path) -> None:
-    helm, (chart,) = conda(HELM) / "bin/helm", files.glob("*.tgz")
+    helm = conda(HELM) / "bin/helm"
+    (chart,) = files.glob("*.tgz")
     run(helm, "lint", "--strict", chart)
     assert run(helm, "template", "conclave", chart).stdout == run(helm, "template", "conclave", REPOSITORY / "Deploy/helm/conclave").stdout

@@ -20,7 +20,8 @@ UNNEEDED = re.compile(r"/(test|site-packages|idlelib|config-[^/]+|botocore/data/
 
 def add_bytes(archive: tarfile.TarFile, name: str, content: bytes) -> None:
     member = tarfile.TarInfo(name)
-    member.size, member.mode = len(content), 0o755
+    member.size = len(content)
+    member.mode = 0o755
     archive.addfile(member, io.BytesIO(content))
 
 
@@ -34,7 +35,9 @@ def make_image(folder: Path, name: str, files: dict[str, Path], config: dict) ->
     libraries = {path: Path(path) for path in re.findall(r"(/\S+) \(0x", linked)}
 
     def normalize(member: tarfile.TarInfo) -> tarfile.TarInfo | None:
-        member.uid, member.gid, member.mode = 0, 0, 0o755
+        member.uid = 0
+        member.gid = 0
+        member.mode = 0o755
         return None if UNNEEDED.search(member.name) else member
 
     layer = io.BytesIO()
@@ -61,7 +64,8 @@ def node_image(folder: Path, name: str, executable: Path) -> Path:
 
 def application_image(folder: Path, name: str, executable: Path, program: str) -> Path:
     """Builds an image with Python, boto3, `conclave`, and `program` as /app."""
-    python, standard = Path(sys.executable).resolve(), Path(sysconfig.get_path("stdlib"))
+    python = Path(sys.executable).resolve()
+    standard = Path(sysconfig.get_path("stdlib"))
     (folder / "app").write_text(f"#!{python}\n{program}")
     modules = [Path(importlib.util.find_spec(module).origin) for module in SDK]
     packages = [module.parent if module.stem == "__init__" else module for module in modules]

@@ -23,9 +23,11 @@ PAUSE_SECONDS = 0.05
 
 def work(client: Any, name: str, stop: Path) -> tuple[list[float], list[str]]:
     """Runs one client. Returns the duration in seconds of each write with its reads, and the failures."""
-    seconds, failures = [], []
+    seconds = []
+    failures = []
     while not stop.exists():
-        value, began = uuid.uuid4().hex, time.monotonic()
+        value = uuid.uuid4().hex
+        began = time.monotonic()
         try:
             # Update the description instead of the value, because a secret's number of versions is limited.
             client.update_secret(SecretId=name, Description=value)

@@ -25,7 +25,9 @@ def say(text: str) -> None:
 
 class Release:
     def __init__(self, kubernetes: Kubernetes, chart: Path, folder: Path) -> None:
-        self.kubernetes, self.chart, self.folder = kubernetes, chart, folder
+        self.kubernetes = kubernetes
+        self.chart = chart
+        self.folder = folder
         # The secret values that the cluster has acknowledged, by name.
         self.stored: dict[str, str] = {}
         self.client_settings: dict[str, str] = {}
@@ -121,7 +123,8 @@ class Release:
 
     def check_secrets(self) -> None:
         """Stores one more secret, and checks that every secret stored so far is readable."""
-        name, value = new_name("kept/"), new_value()
+        name = new_name("kept/")
+        value = new_value()
         self.shell(f'printf %s "$VALUE" | conclave secret set {name}', VALUE=value)
         self.stored[name] = value
         wrong = [name for name, value in self.stored.items() if self.shell(f"conclave secret get {name}").rstrip("\n") != value]

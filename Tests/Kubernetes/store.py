@@ -15,12 +15,14 @@ from support.s3 import KEY_ID, seaweedfs_command
 from support.waiting import wait_for
 
 PORTS = range(9000, 9009)
-ENDPOINT, URL = f"https://{ADDRESS}:{PORTS[0]}", "s3://backups/conclave"
+ENDPOINT = f"https://{ADDRESS}:{PORTS[0]}"
+URL = "s3://backups/conclave"
 
 
 class Store:
     def __init__(self, folder: Path) -> None:
-        self.folder, self.authority = folder, Authority(folder)
+        self.folder = folder
+        self.authority = Authority(folder)
         self.secret = secrets.token_urlsafe(30)
         self.credentials = folder / "credentials"
         self.credentials.touch(0o600)

@@ -97,14 +97,16 @@ class TestLosses:
         release.check_secrets()
 
     def test_first_pod_rejoins_after_losing_its_volume(self, release: Release) -> None:
-        nodes, before = release.wait_for_nodes(3), identity(release)
+        nodes = release.wait_for_nodes(3)
+        before = identity(release)
         release.lose_volume("conclave-0")
         wait_for(lambda: release.wait_for_nodes(3) != nodes, SECONDS, "a new node")
         assert len(release.wait_for_nodes(3) & nodes) == 2 and identity(release) == before
         release.check_secrets()
 
     def test_reinstall_keeps_the_cluster(self, release: Release) -> None:
-        nodes, before = release.wait_for_nodes(3), identity(release)
+        nodes = release.wait_for_nodes(3)
+        before = identity(release)
         release.uninstall()
         assert len(release.find("pvc")["items"]) == 3 and identity(release)[:2] == before[:2]
         release.install()
@@ -115,7 +117,8 @@ class TestLosses:
         """The first pod then looks like that of a new install. The job must wait for the key to be restored from a
         copy.
         """
-        nodes, before = release.wait_for_nodes(3), identity(release)
+        nodes = release.wait_for_nodes(3)
+        before = identity(release)
         (release.folder / "seal.key").write_bytes(release.secret("conclave-seal")["seal.key"])
         release.uninstall()
         release.kubectl("delete pvc/data-conclave-0 secret/conclave-seal")
@@ -142,7 +145,8 @@ class TestAdoption:
         release.delete_namespace()
         release.trust(Installation(release.kubernetes, manifests).key)
         release.stored["my/first"] = "something to hide"
-        nodes, before = release.wait_for_nodes(3), identity(release)
+        nodes = release.wait_for_nodes(3)
+        before = identity(release)
         release.check_secrets()
 
         (adopt,) = blocks("docs/run/kubernetes.md", "Adopt the plain manifests")

@@ -144,7 +144,9 @@ class TestLife:
         previous release.
         """
         release.kubernetes.load_image(node_image(tmp_path, "conclave:next", Path(executable())))
-        nodes, pods, key = release.wait_for_nodes(3), release.pods(), release.secret("conclave-seal")
+        nodes = release.wait_for_nodes(3)
+        pods = release.pods()
+        key = release.secret("conclave-seal")
         with release.load():
             release.upgrade(f"--set image.tag=next --set backups.every=1m {store.offer(release)}")
             assert release.wait_for_nodes(3) == nodes

@@ -106,7 +106,8 @@ class TestValues:
         assert versions() == before
 
     def test_a_renewed_certificate_is_served_and_a_new_ca_is_published(self, release: Release, company: Authority) -> None:
-        pods, certificate = release.pods(), issue(release, company).read_text()
+        pods = release.pods()
+        certificate = issue(release, company).read_text()
         # Annotating a pod makes the kubelet refresh its mounts immediately.
         release.kubectl("annotate pods --all renewed=true")
         for pod in pods:

@@ -12,7 +12,9 @@ enum ControlCharacters {
     /// Finds the first control character other than a line feed in UTF-8 text. Invalid UTF-8 also counts, since a
     /// terminal may interpret it as controls.
     static func first(in bytes: UnsafeRawBufferPointer) -> (place: Range<Int>, escape: String)? {
-        var (parser, rest, offset) = (Unicode.UTF8.ForwardParser(), bytes.makeIterator(), 0)
+        var parser = Unicode.UTF8.ForwardParser()
+        var rest = bytes.makeIterator()
+        var offset = 0
         while true {
             switch parser.parseScalar(from: &rest) {
             case .emptyInput: return nil

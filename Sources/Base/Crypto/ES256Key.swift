@@ -21,7 +21,9 @@ package struct ES256Key: Sendable {
         guard let x = coordinate("qx"), let y = coordinate("qy"), VerifyingKey(curve: .p256, x: x, y: y) != nil else {
             throw .last(.malformed, "reading a P-256 key")
         }
-        (self.key, self.x, self.y) = (key, x, y)
+        self.key = key
+        self.x = x
+        self.y = y
     }
 
     /// Returns the key in SEC 1 format (`EC PRIVATE KEY`).

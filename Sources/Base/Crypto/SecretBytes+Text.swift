@@ -3,7 +3,8 @@ extension SecretBytes {
 
     /// Concatenates a prefix, a secret and a suffix.
     package convenience init(_ before: String, _ secret: SecretBytes, _ after: String) {
-        let (before, after) = (Array(before.utf8), Array(after.utf8))
+        let before = Array(before.utf8)
+        let after = Array(after.utf8)
         self.init(count: before.count + secret.count + after.count) { destination in
             destination.copyBytes(from: before)
             secret.withUnsafeBytes { UnsafeMutableRawBufferPointer(rebasing: destination[before.count...]).copyMemory(from: $0) }

@@ -26,7 +26,8 @@ package enum X25519 {
             EVP_PKEY_free(peer)
         }
         guard EVP_PKEY_derive_init(context) == 1, EVP_PKEY_derive_set_peer(context, peer) == 1 else { return nil }
-        var (status, count): (CInt, Int) = (0, keyByteCount)
+        var status: CInt = 0
+        var count: Int = keyByteCount
         let secret = SecretBytes(count: keyByteCount) { status = EVP_PKEY_derive(context, $0.baseAddress?.bytes, &count) }
         return status == 1 ? secret : nil
     }

@@ -37,7 +37,8 @@ enum Base64Alphabet {
         precondition(output.count >= Self.byteCount(digitCount: digits.count), "the size was computed from the same count")
         guard digits.count % 4 != 1 else { return false }
         var written = 0
-        var (invalid, spare): (UInt32, UInt8) = (0, 0)
+        var invalid: UInt32 = 0
+        var spare: UInt8 = 0
         for start in stride(from: 0, to: digits.count, by: 4) {
             let count = min(4, digits.count - start)
             var group: UInt32 = 0

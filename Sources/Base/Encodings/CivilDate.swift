@@ -16,7 +16,9 @@ package struct CivilDate: Sendable {
     /// Returns nil for an invalid date.
     package init?(year: Int, month: Int, day: Int) {
         guard 1...12 ~= month, 1...Self.dayCount(year: year, month: month) ~= day else { return nil }
-        (self.year, self.month, self.day) = (year, month, day)
+        self.year = year
+        self.month = month
+        self.day = day
     }
 
     package init(daysSince1970: Int64) {
@@ -61,7 +63,9 @@ package struct CivilTime: Sendable {
         daysSince1970 = secondsSince1970.flooredQuotient(by: 86_400)
         date = CivilDate(daysSince1970: daysSince1970)
         let secondOfDay = Int(secondsSince1970 - daysSince1970 * 86_400)
-        (hour, minute, second) = (secondOfDay / 3_600, secondOfDay / 60 % 60, secondOfDay % 60)
+        hour = secondOfDay / 3_600
+        minute = secondOfDay / 60 % 60
+        second = secondOfDay % 60
     }
 }
 

@@ -40,7 +40,8 @@ extension StringProtocol {
 
     /// The decoded bytes of a URL component. A `%` that is not followed by two hexadecimal digits is kept literally.
     package var percentDecoded: [UInt8] {
-        var (rest, bytes) = (Array(utf8)[...], [UInt8]())
+        var rest = Array(utf8)[...]
+        var bytes = [UInt8]()
         while let byte = rest.popFirst() {
             let digits = byte == PercentEncoding.percent ? rest.prefix(2).compactMap(PercentEncoding.value) : []
             bytes.append(digits.count == 2 ? digits[0] << 4 | digits[1] : byte)

@@ -12,8 +12,10 @@ package enum Spelling {
     /// Returns the case-insensitive edit distance in bytes, counting insertions, deletions, substitutions and adjacent
     /// swaps.
     package static func distance(_ one: String, _ other: String) -> Int {
-        let (one, other) = (Array(one.lowercased().utf8), Array(other.lowercased().utf8))
-        var (previousRow, row) = ([Int](), Array(0...other.count))
+        let one = Array(one.lowercased().utf8)
+        let other = Array(other.lowercased().utf8)
+        var previousRow = [Int]()
+        var row = Array(0...other.count)
         for i in one.indices {
             var next = [i + 1]
             for j in other.indices {
@@ -21,7 +23,8 @@ package enum Spelling {
                 if i > 0, j > 0, one[i] == other[j - 1], one[i - 1] == other[j] { edits = min(edits, previousRow[j - 1] + 1) }
                 next.append(edits)
             }
-            (previousRow, row) = (row, next)
+            previousRow = row
+            row = next
         }
         return row[other.count]
     }

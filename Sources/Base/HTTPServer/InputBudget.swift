@@ -38,7 +38,8 @@ final class InputBudget: Sendable {
         ///
         /// - Returns: The eviction callbacks to call, or nil if not enough memory can be freed.
         mutating func evict(_ byteCount: Int, before cutoff: UInt64) -> [@Sendable () -> Void]? {
-            var (victims, freed) = ([ObjectIdentifier](), 0)
+            var victims = [ObjectIdentifier]()
+            var freed = 0
             for (id, holder) in holders.filter({ $0.value.sequenceNumber < cutoff && $0.value.evict != nil }).sorted(by: { $0.value.sequenceNumber < $1.value.sequenceNumber }) {
                 guard freed < byteCount else { break }
                 victims.append(id)
@@ -67,7 +68,9 @@ final class InputBudget: Sendable {
         /// Whether this share has acquired memory and not released it. Stays true after an eviction.
         private var isHolding = false
 
-        init(of budget: InputBudget, priority: Priority = .normal) { (self.budget, self.priority) = (budget, priority) }
+        init(of budget: InputBudget, priority: Priority = .normal) { 
+        self.budget = budget
+        self.priority = priority }
 
         deinit { release() }
 
@@ -80,7 +83,8 @@ final class InputBudget: Sendable {
             let evicted = budget.state.withLock { state -> [@Sendable () -> Void]? in
                 let old = state.holders[id]
                 guard old != nil || !isHolding else { return nil }
-                let (order, growth) = (old?.sequenceNumber ?? state.nextSequenceNumber(), byteCount - (old?.byteCount ?? 0))
+                let order = old?.sequenceNumber ?? state.nextSequenceNumber()
+                let growth = byteCount - (old?.byteCount ?? 0)
                 let shortfall = growth - (budget.byteCountMax - state.used)
                 var evicted: [@Sendable () -> Void] = []
                 if shortfall > 0 {

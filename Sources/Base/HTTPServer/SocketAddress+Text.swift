@@ -9,7 +9,9 @@ extension SocketAddress {
         let address = withUnsafeBytes(of: peer.address) { UInt32(bigEndian: $0.loadUnaligned(fromByteOffset: 4, as: UInt32.self)) }
         return String(unsafeUninitializedCapacity: 15) { text in
             var count = 0
-            func add(_ byte: UInt8) { (text[count], count) = (byte, count + 1) }
+            func add(_ byte: UInt8) { 
+            text[count] = byte
+            count += 1 }
             for shift in stride(from: 24, through: 0, by: -8) {
                 let number = UInt8(truncatingIfNeeded: address >> shift)
                 if number >= 100 { add(UInt8(ascii: "0") + number / 100) }

@@ -60,11 +60,13 @@ public struct Compaction {
     private static func directory(in path: String) -> String { path + "/compacting" }
 
     private init(_ source: Environment) throws {
-        var (configuration, flags) = (Environment.Configuration(path: Self.directory(in: source.path)), UInt32(0))
+        var configuration = Environment.Configuration(path: Self.directory(in: source.path))
+        var flags = UInt32(0)
         mdb_env_get_flags(source.environment, &flags)
         configuration.durability = flags & UInt32(MDB_NOMETASYNC) == 0 ? .everyCommit : .noMetaSync
         configuration.mapSizeBytes = source.mapSize.load(ordering: .relaxed)
-        (self.source, target) = (source, try Environment(configuration))
+        self.source = source
+        target = try Environment(configuration)
         let pairs = zip(source.checksummedTables.map(\.table), try target.openChecksummedTables(source.checksummedTables.map(\.request)))
         precondition(pairs.allSatisfy { $0.database == $1.database && $0.mirror == $1.mirror }, "the environment has no other tables")
         tables = Dictionary(uniqueKeysWithValues: pairs.map { ($0.database, ($0, $1)) })

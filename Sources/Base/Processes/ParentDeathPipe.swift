@@ -14,7 +14,8 @@ package final class ParentDeathPipe: Sendable {
     package init() throws(CommandFailure) {
         var ends: [CInt] = [0, 0]
         guard pipe(&ends) == 0 else { throw CommandFailure(description: "cannot make a pipe: \(String(cString: strerror(errno)))") }
-        (input, writeEnd) = (ends[0], ends[1])
+        input = ends[0]
+        writeEnd = ends[1]
     }
 
     /// - Parameter process: A child that was started with ``input`` as its standard input.

@@ -20,7 +20,9 @@ package struct SandboxProcesses: Sendable {
     private var nextCheck = ContinuousClock.now
     private var wasOverLimit = false
 
-    package init(information: OwnedDescriptor, memoryMiB: Int) { (self.information, memoryKiBMax) = (information, memoryMiB << 10) }
+    package init(information: OwnedDescriptor, memoryMiB: Int) { 
+    self.information = information
+    memoryKiBMax = memoryMiB << 10 }
 
     /// Kills the init process, which makes the kernel kill every process in the namespace (pid_namespaces(7)).
     mutating func kill() {
@@ -38,7 +40,9 @@ package struct SandboxProcesses: Sendable {
         guard nextCheck <= .now else { return false }
         findInitProcess()
         let isOver = memoryKiB > memoryKiBMax
-        defer { (wasOverLimit, nextCheck) = (isOver, .now + Self.interval) }
+        defer { 
+        wasOverLimit = isOver
+        nextCheck = .now + Self.interval }
         return isOver && wasOverLimit
     }
 

@@ -71,7 +71,8 @@ package final class ConnectionTimers {
         }
         while free > 0, timer.deadline < heap[(free - 1) / 2].deadline { fill(with: heap[(free - 1) / 2]) }
         while 2 * free + 1 < heap.count {
-            let (left, right) = (heap[2 * free + 1], heap[min(2 * free + 2, heap.count - 1)])
+            let left = heap[2 * free + 1]
+            let right = heap[min(2 * free + 2, heap.count - 1)]
             let earlier = right.deadline < left.deadline ? right : left
             guard earlier.deadline < timer.deadline else { break }
             fill(with: earlier)

@@ -12,7 +12,9 @@ package struct BackupSettings: Sendable {
     let reserveFreeByteCount: Int
 
     package init(_ source: SettingsSource, dataDirectory: String, sealKeyFile: String, reserveFreeByteCount: Int) throws(CommandFailure) {
-        (self.dataDirectory, self.sealKeyFile, self.reserveFreeByteCount) = (dataDirectory, sealKeyFile, reserveFreeByteCount)
+        self.dataDirectory = dataDirectory
+        self.sealKeyFile = sealKeyFile
+        self.reserveFreeByteCount = reserveFreeByteCount
         switch (try source.read("snapshot-directory", Self.directory), try source.read("snapshot-url", S3Address.parse)) {
         case (nil, nil): store = nil
         case (let path?, nil): store = DirectoryStore(address: path)

@@ -51,13 +51,15 @@ extension AccessQuery {
         }
         if let counterpart = action.awsCounterpart {
             var other = try await evaluate(counterpart.name, on: self.resource)
-            (other.action, other.reason) = (answer.action, "A Deny of \(counterpart.name) counts for it. \(other.reason)")
+            other.action = answer.action
+            other.reason = "A Deny of \(counterpart.name) counts for it. \(other.reason)"
             if other.decision == .explicitDeny { return other }
         }
         guard let needed = resource.dependency ?? action.additionalAction.map({ (action: $0, resource: self.resource) }) else { return answer }
         var part = try await evaluate(needed.action, on: needed.resource)
         part.reason = "It needs \(part.action) on \(part.resource). \(part.reason)"
-        (part.action, part.resource) = (answer.action, answer.resource)
+        part.action = answer.action
+        part.resource = answer.resource
         guard part.allowed else { return part }
         answer.notes.append(part.reason)
         answer.missingContext = Set(answer.missingContext + part.missingContext).sorted()

@@ -21,7 +21,9 @@ package struct ExplainCapability: Capability {
     private let node: NodeContext
     private let denies: DenyFindings
 
-    package init(on node: NodeContext) { (self.node, denies) = (node, DenyFindings(on: node)) }
+    package init(on node: NodeContext) { 
+    self.node = node
+    denies = DenyFindings(on: node) }
 
     package func makeComponents() -> [any Component] { [ResourceFindings<Self>(codes: [DenyFindings.code]) { [denies] _ in try denies.all() }] }
     package func serve(_ services: Services) -> [any LeaderTask] { [] }

@@ -62,12 +62,16 @@ struct KeyAccessEvaluator {
         for action in actions {
             var part = try answer(action, on: key, use)
             if let onlyAccount, key.id.account != onlyAccount {
-                (part.statements, part.decidedBy, part.notes, part.missingContext) = ([], nil, [], [])
+                part.statements = []
+                part.decidedBy = nil
+                part.notes = []
+                part.missingContext = []
                 part.reason = part.allowed ? "That is allowed." : "That is refused."
                 part.changes = part.allowed ? [] : ["Both the caller's policies and the key's must allow it; the key's account can see the key's."]
             }
             part.reason = "It needs \(action.name) on \(keyLabel), \(key.arn). \(part.reason)"
-            (part.action, part.resource) = (allowed.action, allowed.resource)
+            part.action = allowed.action
+            part.resource = allowed.resource
             guard part.allowed else { return part }
             combined.notes.append(part.reason)
         }
@@ -95,9 +99,12 @@ struct KeyAccessEvaluator {
             decision: AccessAnswer.Decision(verdict.decision), principal: caller.principal.arn, action: action.name, resource: key.arn,
             reason: explainer.reason, decidedBy: explainer.decidedBy, changes: explainer.changes, statements: explanation.statements.map(explainer.statement))
         if let grant = verdict.grant {
-            (answer.reason, answer.changes) = ("The grant \(grant.id) allows it, and nothing forbids it.", [])
+            answer.reason = "The grant \(grant.id) allows it, and nothing forbids it."
+            answer.changes = []
         } else if !verdict.isAllowed, Authorizer.isLockoutExemption(action, of: caller.principal, to: key) {
-            (answer.decision, answer.decidedBy, answer.changes) = (.allowed, nil, [])
+            answer.decision = .allowed
+            answer.decidedBy = nil
+            answer.changes = []
             answer.reason = "The root of an account can always read and replace the policies of its keys."
         } else if key.id.account != rights.basis.account, !action.isAllowedCrossAccount {
             return answer.refused("Only the key's own account can do this.", "Call as somebody of the account \(key.id.account).")
@@ -112,7 +119,10 @@ extension AccessAnswer {
     /// Returns a copy that is refused for a reason other than a policy.
     func refused(_ reason: String, _ change: String) -> AccessAnswer {
         var answer = self
-        (answer.decision, answer.reason, answer.decidedBy, answer.changes) = (.implicitDeny, reason, nil, [change])
+        answer.decision = .implicitDeny
+        answer.reason = reason
+        answer.decidedBy = nil
+        answer.changes = [change]
         return answer
     }
 }

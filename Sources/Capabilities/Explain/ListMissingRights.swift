@@ -46,7 +46,8 @@ enum ListMissingRights: Operation {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         try call.upToDateDirectory().flatMap { _ throws(APIError) in
-            let (check, ownAction) = (try call.services.authorizer.check(.any, call), Action("conclave:\(name)"))
+            let check = try call.services.authorizer.check(.any, call)
+            let ownAction = Action("conclave:\(name)")
             if try check.isDenied(ownAction) { try check.require(ownAction) }
             return try call.offload {
                 let answers = try call.services.authorizer.withStableRights(of: call) { rights throws(APIError) in
@@ -84,7 +85,9 @@ private struct CallerRightsChecker: Sendable {
 
     init(of call: Call, _ rights: CallerRights) throws(APIError) {
         guard let account = try call.services.identities.current(call.account) else { throw .unrecognizedClient }
-        (self.call, self.rights, queriedCaller) = (call, rights, QueriedCaller(of: call, in: account))
+        self.call = call
+        self.rights = rights
+        queriedCaller = QueriedCaller(of: call, in: account)
     }
 
     /// - Returns: The name of a missing permission, or nil if the call may be allowed.

@@ -14,7 +14,8 @@ extension QueriedCaller {
         var roles: Set<String> = []
         let partition = services.scope.partition
         return try services.signIns(of: name, in: account).filter { roles.insert($0.role.arn).inserted }.map { session in
-            let (role, person) = (session.role, session.person)
+            let role = session.role
+            let person = session.person
             let provider = settings.providerARN(account: role.account.description, partition: partition)
             return try QueriedCaller("arn:\(partition):sts::\(role.account):assumed-role/\(role.name)/\(person.name)", services).signedIn(
                 as: person.facts, session.reference, Session.WebIdentity(provider: provider, subject: person.subject, audience: settings.clientId),

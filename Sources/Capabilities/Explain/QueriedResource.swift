@@ -49,7 +49,8 @@ struct QueriedResource {
         let account = caller.principal.account
         if text == "*" {
             guard !action.needsSecret else { throw OperatorError("\(action.action.name) is done to one secret: name it with --resource") }
-            (name, self.text) = (ResourceName.any(in: account), text)
+            name = ResourceName.any(in: account)
+            self.text = text
             return
         }
         guard !action.isAccountLevel else {
@@ -78,7 +79,8 @@ struct QueriedResource {
 
     private init(_ name: ResourceName?, _ text: String, for action: QueriedAction) throws(OperatorError) {
         guard let name else { throw OperatorError("'\(text)' is not an ARN: \(action.action.name) wants the ARN of what it is done to, or '*'") }
-        (self.name, self.text) = (name, text)
+        self.name = name
+        self.text = text
     }
 
     /// As in ``AccessCheck``, the resource counts as the caller's own, whatever account its ARN names: AWS's managed
@@ -113,7 +115,8 @@ struct QueriedResource {
     private static func function(_ arn: FunctionARN, for action: QueriedAction, by caller: QueriedCaller, _ services: Services) throws -> QueriedResource {
         var resource = try QueriedResource(ResourceName(arn: arn.description), arn.description, for: action)
         resource.function = try services.state.store.function(arn)
-        (resource.policy, resource.policyLabel) = (resource.function?.policy, "the function's policy")
+        resource.policy = resource.function?.policy
+        resource.policyLabel = "the function's policy"
         if arn.key.account != caller.account.basis.account {
             resource.blocker = ("Functions can only be reached from their own account.", "Call as somebody of the account \(arn.key.account).")
         }
@@ -154,15 +157,27 @@ struct QueriedResource {
     func asIfAbsent(in scope: ARNScope) -> QueriedResource? { secretAddress.map { QueriedResource(SecretFacts(missing: $0, in: scope)) } }
 
     private init(_ guided: ResourceAccessDetails) {
-        (name, text, self.guided) = (guided.name, guided.arn, guided)
-        (blocker, dependency, note) = (guided.obstacle, guided.dependency, guided.note)
+        name = guided.name
+        text = guided.arn
+        self.guided = guided
+        blocker = guided.obstacle
+        dependency = guided.dependency
+        note = guided.note
     }
 
     private init(_ secretFacts: SecretFacts) {
-        (name, text, self.secretFacts, policy) = (secretFacts.name, secretFacts.arn, secretFacts, secretFacts.policy)
+        name = secretFacts.name
+        text = secretFacts.arn
+        self.secretFacts = secretFacts
+        policy = secretFacts.policy
     }
 
-    init(_ key: LoadedKey) { (name, text, self.key, policy, policyLabel) = (key.name, key.arn, key, key.policy, "the key's policy") }
+    init(_ key: LoadedKey) { 
+    name = key.name
+    text = key.arn
+    self.key = key
+    policy = key.policy
+    policyLabel = "the key's policy" }
 
     private static func key(named text: String, by caller: QueriedCaller, _ services: Services) throws -> QueriedResource {
         guard let name = try? KeyName(text, for: caller.account.basis.account, in: services.scope), let key = try services.keys.key(name) else {
@@ -173,7 +188,10 @@ struct QueriedResource {
         return resource
     }
 
-    private init(newSecret name: ResourceName, arn: String, called secretName: String) { (self.name, text, newSecretName) = (name, arn, secretName) }
+    private init(newSecret name: ResourceName, arn: String, called secretName: String) { 
+    self.name = name
+    text = arn
+    newSecretName = secretName }
 
     private static func secret(_ text: String, for action: QueriedAction, by caller: QueriedCaller, _ services: Services) throws -> QueriedResource {
         let account = caller.principal.account

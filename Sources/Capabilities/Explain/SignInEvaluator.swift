@@ -68,7 +68,8 @@ struct SignInEvaluator {
     /// Returns the person with the provider's claims from their last sign-in, or else with claims derived from the name
     /// alone.
     private func person(_ settings: SignInSettings) throws -> (Person, note: String) {
-        let (name, now) = (query.principal, services.now())
+        let name = query.principal
+        let now = services.now()
         if let last = try services.signIns(of: name, in: onlyAccount).first {
             return (last.person, "Groups and other claims are those of their newest session.")
         }

@@ -31,7 +31,8 @@ enum ConclaveSubprocess {
     }
 
     private static func readTail(of descriptor: CInt) -> String {
-        var (text, chunk) = ([UInt8](), [UInt8](repeating: 0, count: errorOutputByteCountMax))
+        var text = [UInt8]()
+        var chunk = [UInt8](repeating: 0, count: errorOutputByteCountMax)
         while case let count = read(descriptor, &chunk, errorOutputByteCountMax), count != 0 {
             if count > 0 { text = (text + chunk[..<count]).suffix(errorOutputByteCountMax) } else if errno != EINTR { break }
         }

@@ -22,7 +22,9 @@ package struct ReplicasCapability: Capability {
     private let listener: RegionListener
     private let contacts = RegionContactTracker()
 
-    package init(on node: NodeContext) { (self.node, listener) = (node, node.prepared(RegionListener.self)) }
+    package init(on node: NodeContext) { 
+    self.node = node
+    listener = node.prepared(RegionListener.self) }
 
     package func makeComponents() -> [any Component] {
         let findings = ResourceFindings<Self>(codes: ["replica-failed", "account-replica-failed"]) { [store = node.store, contacts] in
@@ -32,7 +34,8 @@ package struct ReplicasCapability: Capability {
     }
 
     package func serve(_ services: Services) -> [any LeaderTask] {
-        let (member, clock) = (node.member, node.member.node.clock)
+        let member = node.member
+        let clock = node.member.node.clock
         let localCluster = LocalClusterContext(services.state, overwriteAuthorizer: ReplicationAuthorizer(services), clock: { clock.now }) { try await member.credential() }
         listener.open(localCluster)
         var replicator = RegionReplicator(localCluster, group: MultiThreadedEventLoopGroup.singleton)

@@ -19,7 +19,9 @@ package struct RotationCapability: Capability {
     private let node: NodeContext
     private let rotationFindings: RotationFindings
 
-    package init(on node: NodeContext) { (self.node, rotationFindings) = (node, RotationFindings(store: node.store)) }
+    package init(on node: NodeContext) { 
+    self.node = node
+    rotationFindings = RotationFindings(store: node.store) }
 
     package func makeComponents() -> [any Component] {
         let runners = RunnerRegistry { [member = node.member] in try await member.queryWorkers($0) }

@@ -19,7 +19,8 @@ package struct SealsCapability: Capability {
     private let backgroundTasks: [Task<Void, Never>]
 
     package init(on node: NodeContext) {
-        let (task, closer) = (SealTask(node, keys: node.prepared(SealKeyProvider.self)), node.prepared(NodeCloser.self))
+        let task = SealTask(node, keys: node.prepared(SealKeyProvider.self))
+        let closer = node.prepared(NodeCloser.self)
         handler = SealHandler(task: task, closer: closer)
         backgroundTasks = [Task { await task.run() }, Task { await closer.watch(as: node.member.node.id, by: node.member.node.clock) }]
     }

@@ -27,8 +27,10 @@ package struct SecretsCapability<Main: SecretObserverProvider>: Capability {
     package init(on node: NodeContext) { self.node = node }
 
     package func makeComponents() -> [any Component] {
-        let (log, keyTerm) = (node.member.node, node.store.keyring.currentTerm)
-        let (applier, clock) = (log.applier, log.clock)
+        let log = node.member.node
+        let keyTerm = node.store.keyring.currentTerm
+        let applier = log.applier
+        let clock = log.clock
         let recorder = AccessRecorder(log: log, keyTerm: keyTerm, clock: { clock.now }) { applier.whenEverythingIsVisible($0) }
         let findings = ResourceFindings<Self>(codes: ExpiryFindings.codes) { [store = node.store] in
             try ExpiryFindings(store: store, now: clock.now, scope: $0).all()

@@ -22,7 +22,9 @@ package struct SignInCapability: Capability {
     private let node: NodeContext
     private let site: SignInSite
 
-    package init(on node: NodeContext) { (self.node, site) = (node, SignInSite(logger: node.logger)) }
+    package init(on node: NodeContext) { 
+    self.node = node
+    site = SignInSite(logger: node.logger) }
 
     package func makeComponents() -> [any Component] { [SignInDirectory(store: node.store), site] }
     package func serve(_ services: Services) -> [any LeaderTask] { [SignInSweeper(logger: node.logger)] }

@@ -18,7 +18,8 @@ struct LogHistory: StateObserver {
 
     func handle(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
         guard case .refounded(isRestored: false) = event, transition.mutation.level >= .v0_9 else { return }
-        let (key, id) = (Self.key, transition.mutation.id)
+        let key = Self.key
+        let id = transition.mutation.id
         try transition.seal(transition.tables.cluster, key: key.span.bytes, in: &txn) {
             $0.write(Self.format)
             $0.write(id.high)

@@ -12,8 +12,10 @@ struct WatchSet: Sendable {
     let filter: ResourceFilter
 
     init(_ secrets: WatchedSecrets, _ parameters: WatchedParameters) {
-        (self.secrets, self.parameters) = (secrets, parameters)
-        let (one, other) = (secrets.filter, parameters.filter)
+        self.secrets = secrets
+        self.parameters = parameters
+        let one = secrets.filter
+        let other = parameters.filter
         filter = ResourceFilter(names: one.names.union(other.names), prefixes: one.prefixes + other.prefixes)
     }
 
@@ -67,7 +69,9 @@ struct VisibleChanges: Sendable {
     private static func readable(
         _ secrets: ArraySlice<ChangedSecret>, _ parameters: ArraySlice<ChangedParameter>, through end: UInt64, _ call: Call
     ) throws(APIError) -> VisibleChanges {
-        var (visible, secrets, parameters) = (VisibleChanges(position: end), secrets, parameters)
+        var visible = VisibleChanges(position: end)
+        var secrets = secrets
+        var parameters = parameters
         guard !secrets.isEmpty || !parameters.isEmpty else { return visible }
         let rights = try WatchSecrets.rights(of: call)
         while case let index = min(secrets.first?.index ?? .max, parameters.first?.index ?? .max), index <= end {

@@ -55,7 +55,8 @@ enum WatchSecrets: Operation {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         let watched = try watched(input, call)
-        let (cursor, waitSeconds) = (input.cursor, input.waitSeconds)
+        let cursor = input.cursor
+        let waitSeconds = input.waitSeconds
         return try call.current().flatMap { call throws(APIError) in
             guard try call.store.runQuery({ try $0.level() }) >= .v0_9 else {
                 throw APIError(.unknownOperation, "WatchSecrets works once every node of the cluster runs release 0.9 or later. Poll until then.")
@@ -87,7 +88,8 @@ enum WatchSecrets: Operation {
     /// - Throws: UnrecognizedClientException if the caller no longer exists; AccessDeniedException if a policy denies
     ///   the call itself.
     static func rights(of call: Call) throws(APIError) -> CallerRights {
-        let (rights, action) = (try call.services.authorizer.rights(of: call), Action(call.endpoint.action))
+        let rights = try call.services.authorizer.rights(of: call)
+        let action = Action(call.endpoint.action)
         let check = try AccessCheck(call, rights, on: .any) { _ in nil }
         if try check.isDenied(action) { try check.require(action) }
         return rights
@@ -107,7 +109,8 @@ enum WatchSecrets: Operation {
             }
             addresses.append(address)
         }
-        let (ids, paths) = (input.parameterNames.compactMap { ParameterID(watched: $0, call) }, input.parameterPaths.compactMap(ParameterPath.init))
+        let ids = input.parameterNames.compactMap { ParameterID(watched: $0, call) }
+        let paths = input.parameterPaths.compactMap(ParameterPath.init)
         guard ids.count == input.parameterNames.count else {
             throw APIError(
                 .invalidParameter,

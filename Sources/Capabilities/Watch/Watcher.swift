@@ -55,7 +55,10 @@ final class Watcher: @unchecked Sendable {
 
     /// - Parameter call: A call that has passed the read barrier.
     init(_ call: Call, _ watched: WatchSet, after position: UInt64, acknowledged: UInt64) {
-        (self.call, self.watched, self.position, self.acknowledged) = (call, watched, position, acknowledged)
+        self.call = call
+        self.watched = watched
+        self.position = position
+        self.acknowledged = acknowledged
     }
 
     /// - Throws: ThrottlingException if the node has no room for another watcher.
@@ -94,7 +97,11 @@ final class Watcher: @unchecked Sendable {
     // MARK: Steps
 
     private func searchForChanges(afterWakeUp: Bool = false) {
-        let (call, watched, position, end, limit) = (call.resumed(), watched, position, applier.visibleIndex, limit)
+        let call = call.resumed()
+        let watched = watched
+        let position = position
+        let end = applier.visibleIndex
+        let limit = limit
         @Sendable func search(effortMax: Int) -> Result<VisibleChanges?, APIError> {
             Result { () throws(APIError) in try VisibleChanges.search(watched, after: position, through: end, limit: limit, effortMax: effortMax, call) }
         }

@@ -20,7 +20,9 @@ final class WatcherRegistry: Component {
     /// Tracks running searches. A search may outlast its call, and must finish before the state is closed.
     private let searches = DispatchGroup()
 
-    init(feed: ChangeFeed, log: any ReplicatedLog) { (self.feed, self.log) = (feed, log) }
+    init(feed: ChangeFeed, log: any ReplicatedLog) { 
+    self.feed = feed
+    self.log = log }
 
     var count: Int { waiting.withLock(\.count) }
     var wakeUpCount: Int { wakeUps.load(ordering: .relaxed) }

@@ -22,7 +22,9 @@ package struct PendingReads<Client> {
         @usableFromInline let request: ReadRequest
 
         @usableFromInline
-        init(_ request: ReadRequest, at index: LogIndex) { (self.request, self.index) = (request, index) }
+        init(_ request: ReadRequest, at index: LogIndex) { 
+        self.request = request
+        self.index = index }
     }
 
     @usableFromInline var requested: [Ticket: ReadRequest] = [:]

@@ -26,8 +26,15 @@ package final class NodeContext: Sendable {
         member: ClusterMember, store: StateStore, directory: DataDirectory, trail: Trail?, counters: RequestCounters, flags: [StatusFlag],
         findings: FindingRegistry, prepared: [any Sendable], logger: Logger
     ) {
-        (self.member, self.store, self.directory, self.trail) = (member, store, directory, trail)
-        (self.counters, self.flags, self.findings, preparedValues, self.logger) = (counters, flags, findings, prepared, logger)
+        self.member = member
+        self.store = store
+        self.directory = directory
+        self.trail = trail
+        self.counters = counters
+        self.flags = flags
+        self.findings = findings
+        preparedValues = prepared
+        self.logger = logger
     }
 
     /// Returns a value that the executable created for a capability before the node started, such as its settings or

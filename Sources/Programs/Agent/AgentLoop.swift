@@ -41,7 +41,8 @@ struct AgentLoop: Sendable {
 
     /// Runs until the task is cancelled.
     mutating func run() async -> FileUpdater {
-        let (managedFiles, application) = (agentSettings.files, agentSettings.reload)
+        let managedFiles = agentSettings.files
+        let application = agentSettings.reload
         files.adopt(managedFiles.map(\.file), reload: application)
         checkSchedule.recordSuccess(at: .now, pause: refreshInterval, jitter: 0)
         let inbox = ChangeInbox()
@@ -83,7 +84,8 @@ struct AgentLoop: Sendable {
     }
 
     private mutating func renew() async {
-        let (settings, logger) = (configuration.settings, self.logger)
+        let settings = configuration.settings
+        let logger = self.logger
         do throws(ClientFailure) {
             let credentials = try await nodes.fetchCredentials(settings, logger: logger)
             let isNew = credentials.expiry != nil || credentials.accessKeyID != served.current?.accessKeyID
@@ -100,7 +102,8 @@ struct AgentLoop: Sendable {
 
     /// Returns the files whose secrets have changed, that were modified externally, or that are due for a retry.
     private mutating func dueFiles(after changes: ChangeInbox.PendingChanges) -> [ManagedFile] {
-        let (isCheck, isRetry) = (checkSchedule.due <= .now, retrySchedule.due <= .now)
+        let isCheck = checkSchedule.due <= .now
+        let isRetry = retrySchedule.due <= .now
         if isCheck { checkSchedule.recordSuccess(at: .now, pause: refreshInterval, jitter: .random(in: 0...1)) }
         if isCheck, agentSettings.refreshSeconds != nil { return agentSettings.files }
         let due = agentSettings.files.filter { managed in
@@ -110,7 +113,8 @@ struct AgentLoop: Sendable {
         }
         // Include the other files that use the same secrets, so that all members of a secret move to a new version
         // together.
-        let (dueFiles, ids) = (Set(due.map(\.file)), Set(due.flatMap(\.secretIDs)))
+        let dueFiles = Set(due.map(\.file))
+        let ids = Set(due.flatMap(\.secretIDs))
         return agentSettings.files.filter { dueFiles.contains($0.file) || !ids.isDisjoint(with: $0.secretIDs) }
     }
 
@@ -136,7 +140,8 @@ struct AgentLoop: Sendable {
     }
 
     private mutating func write(_ due: [ManagedFile], from readings: FetchedVersions) {
-        let (application, logger) = (agentSettings.reload, self.logger)
+        let application = agentSettings.reload
+        let logger = self.logger
         var conflicts = configuration.conflicts
         let incomplete = Self.incompleteVersions(for: due, in: readings)
         for managed in due where !Task.isCancelled {

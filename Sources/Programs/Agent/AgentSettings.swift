@@ -29,7 +29,8 @@ struct AgentSettings: Sendable {
     /// - Throws: ``CommandFailure`` for an unusable setting or template.
     init(_ source: ClientSettingsSource, flags: FileFlags) throws(CommandFailure) {
         listener = try CredentialsListener(source)
-        var (secrets, templates) = (source.file?.secrets ?? [], source.file?.templates ?? [])
+        var secrets = source.file?.secrets ?? []
+        var templates = source.file?.templates ?? []
         for text in flags.secrets { secrets.append(try RawSetting(text: text, origin: "--secret").parse(SecretFileSpec.read)) }
         for text in flags.templates { templates.append(try RawSetting(text: text, origin: "--template").parse(TemplateFileSpec.read)) }
         files = secrets.map { ManagedFile($0) }

@@ -12,7 +12,9 @@ struct FileLocation {
         let device: dev_t
         let number: ino_t
 
-        init(_ status: stat) { (device, number) = (status.st_dev, status.st_ino) }
+        init(_ status: stat) { 
+        device = status.st_dev
+        number = status.st_ino }
     }
 
     /// Linux's own limit (path_resolution(7)).

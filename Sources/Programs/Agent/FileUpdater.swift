@@ -84,7 +84,8 @@ struct FileUpdater: Sendable {
             guard !pendingReload.isEmpty, !Task.isCancelled else { return }
             intactBeforeCommand = acceptedPermissions.filter { Self.permissions(of: $0.key) == $0.value }.map(\.key)
             command = try reload.start(logger: logger)
-            (reloading, pendingReload) = (pendingReload, [])
+            reloading = pendingReload
+            pendingReload = []
             try await finishReload(logger)
         } catch {
             pendingReload.formUnion(reloading)

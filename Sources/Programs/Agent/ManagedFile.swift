@@ -17,7 +17,8 @@ struct ManagedFile: Sendable {
 
     init(_ secret: SecretFileSpec) {
         file = OutputFile(path: secret.path, mode: secret.mode, owner: secret.owner)
-        (references, origin) = ([secret.reference], .value(secret.reference))
+        references = [secret.reference]
+        origin = .value(secret.reference)
     }
 
     /// Reads the template.
@@ -29,7 +30,8 @@ struct ManagedFile: Sendable {
         }
         let template = try Template(path: placed.template)
         file = OutputFile(path: placed.path, mode: placed.mode, owner: placed.owner)
-        (references, origin) = (template.references, .template(template))
+        references = template.references
+        origin = .template(template)
     }
 
     var templatePath: String? { if case .template(let template) = origin { template.path } else { nil } }

@@ -12,7 +12,10 @@ struct OutputFile: Hashable, Sendable {
         let user: uid_t
         let group: gid_t
 
-        init(_ status: stat) { (mode, user, group) = (status.st_mode & 0o7777, status.st_uid, status.st_gid) }
+        init(_ status: stat) { 
+        mode = status.st_mode & 0o7777
+        user = status.st_uid
+        group = status.st_gid }
     }
 
     let path: String

@@ -10,7 +10,8 @@ struct SingleRun {
 
     /// Writes no file unless the content and the location of every file are available.
     func run() async throws(ClientFailure) {
-        let (managedFiles, reload) = (configuration.agentSettings.files, configuration.agentSettings.reload)
+        let managedFiles = configuration.agentSettings.files
+        let reload = configuration.agentSettings.reload
         var client = FailoverClient(nodes: configuration.nodes, settings: configuration.settings, credentials: nil, logger: logger)
         let (contents, readings) = try await client.readOnce(managedFiles.flatMap(\.references)) { readings throws(ClientFailure) in
             try managedFiles.map { managed throws(ClientFailure) in try managed.content(from: readings) }

@@ -82,7 +82,8 @@ enum Editor {
         posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
         let words = ["sh", "-c", "\(command(editor)) \(path.shellQuoted)"].map { (word: String) in strdup(word) } + [nil]
         defer { for word in words { free(word) } }
-        var (child, status) = (pid_t(0), CInt(0))
+        var child = pid_t(0)
+        var status = CInt(0)
         errno = posix_spawn(&child, "/bin/sh", nil, &attributes, words, EnvironmentVariables.entries { _ in true } + [nil])
         guard errno == 0 else { throw CommandFailure(attempt: "run /bin/sh") }
         process.store(child, ordering: .relaxed)

@@ -61,7 +61,8 @@ enum HiddenPrompt {
 
     /// - Returns: Whether the discarded input contained anything but line breaks.
     private static func discardPaste() -> Bool {
-        var (input, hasText) = (pollfd(fd: STDIN_FILENO, events: Int16(POLLIN), revents: 0), false)
+        var input = pollfd(fd: STDIN_FILENO, events: Int16(POLLIN), revents: 0)
+        var hasText = false
         while poll(&input, 1, pasteMilliseconds) > 0, let byte = nextByte() { hasText = hasText || !"\r\n".utf8.contains(byte) }
         return hasText
     }

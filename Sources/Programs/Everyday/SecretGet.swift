@@ -33,7 +33,8 @@ struct SecretGet: AsyncParsableCommand {
             guard reference.source.stage == nil, reference.source.versionID == nil else {
                 throw ValidationError("the reference names a version already; leave out --label and --version-id")
             }
-            (reference.source.stage, reference.source.versionID) = (label, versionId)
+            reference.source.stage = label
+            reference.source.versionID = versionId
         }
         // A single request does not need one thread per core.
         NIOSingletons.groupLoopCountSuggestion = 1

@@ -15,7 +15,9 @@ struct SecretHistory: AsyncParsableCommand {
         let labels: [String]
 
         init(_ entry: JSONValue) {
-            (versionId, created, createdBy) = (entry["VersionId"]?.text ?? "", entry.time("CreatedDate"), entry["ConclaveCreatedBy"]?.text)
+            versionId = entry["VersionId"]?.text ?? ""
+            created = entry.time("CreatedDate")
+            createdBy = entry["ConclaveCreatedBy"]?.text
             labels = entry.list("VersionStages").compactMap(\.text)
         }
 
@@ -29,7 +31,9 @@ struct SecretHistory: AsyncParsableCommand {
 
     func run() async throws {
         var secret = try SingleSecretClient(self.secret, options)
-        var (versions, seen, token) = ([Version](), Set<String>(), String?.none)
+        var versions = [Version]()
+        var seen = Set<String>()
+        var token = String?.none
         repeat {
             let page = try await secret.call("ListSecretVersionIds") { json in
                 json.member("IncludeDeprecated", true)

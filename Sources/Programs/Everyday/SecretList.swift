@@ -16,8 +16,11 @@ struct SecretList: AsyncParsableCommand {
         let deleted: String?
 
         init(_ entry: JSONValue) {
-            (name, arn, description) = (entry["Name"]?.text ?? "", entry["ARN"]?.text ?? "", entry["Description"]?.text)
-            (lastChanged, deleted) = (entry.time("LastChangedDate"), entry.time("DeletedDate"))
+            name = entry["Name"]?.text ?? ""
+            arn = entry["ARN"]?.text ?? ""
+            description = entry["Description"]?.text
+            lastChanged = entry.time("LastChangedDate")
+            deleted = entry.time("DeletedDate")
         }
     }
 

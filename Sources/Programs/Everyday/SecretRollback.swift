@@ -33,7 +33,8 @@ struct SecretRollback: AsyncParsableCommand {
         guard let target = Self.version(labelled: to, in: description) ?? (Self.versionIDLengths.contains(to.unicodeScalars.count) ? to : nil) else {
             throw CommandFailure(description: "'\(outcome.name)' has no version '\(to)'; 'conclave secret history' lists its versions")
         }
-        (outcome.versionId, outcome.changed) = (target, target != current)
+        outcome.versionId = target
+        outcome.changed = target != current
         guard target != current else { return options.show(outcome, "\(outcome.name) is at version \(target.asOneLine) already.\n") }
         _ = try await secret.accept(try await secret.moveCurrent(from: current, to: target))
         options.show(outcome, "Rolled \(outcome.name) back to version \(target.asOneLine).\n")

@@ -81,7 +81,8 @@ struct SecretSet: AsyncParsableCommand {
 
     /// Updates or creates the secret. The caller needs permission only for the operation that ends up being used.
     private static func store(_ value: FetchedSecretValue, in secret: inout SingleSecretClient) async throws -> (answer: SecretsAnswer, isNew: Bool) {
-        let (name, version) = (secret.id, UUID().uuidString.lowercased())
+        let name = secret.id
+        let version = UUID().uuidString.lowercased()
         let update = try await secret.send("PutSecretValue") { $0.members(of: value, version: version) }
         guard update.code == SingleSecretClient.notFound || update.code == SingleSecretClient.denied, !name.hasPrefix("arn:") else { return (update, false) }
         let creation = try await secret.client.call("CreateSecret") { json in

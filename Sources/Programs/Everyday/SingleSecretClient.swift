@@ -19,10 +19,13 @@ struct SingleSecretClient {
         guard reference == ValueReference(id: id) else {
             throw ValidationError("this command takes the name or ARN of a whole secret; to change one member, use 'conclave secret edit NAME'")
         }
-        (self.id, client) = (id, try options.client())
+        self.id = id
+        client = try options.client()
     }
 
-    init(of reference: ValueReference, _ options: ClientOptions) throws { (id, client) = (reference.source.id, try options.client()) }
+    init(of reference: ValueReference, _ options: ClientOptions) throws { 
+    id = reference.source.id
+    client = try options.client() }
 
     /// Sends a request for the secret. An error response is returned, not thrown.
     mutating func send(_ operation: String, _ write: (inout JSONWriter) -> Void = { _ in }) async throws -> SecretsAnswer {
@@ -78,7 +81,10 @@ struct SecretOutcome: Encodable {
     var changed: Bool?
     var deletionDate: String?
 
-    init(name: String, arn: String, versionId: String?) { (self.name, self.arn, self.versionId) = (name, arn, versionId) }
+    init(name: String, arn: String, versionId: String?) { 
+    self.name = name
+    self.arn = arn
+    self.versionId = versionId }
 
     init(_ answer: JSONValue) {
         self.init(name: answer["Name"]?.text ?? "", arn: answer["ARN"]?.text ?? "", versionId: answer["VersionId"]?.text)

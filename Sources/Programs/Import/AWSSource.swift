@@ -15,7 +15,9 @@ struct AWSSource: ImportSource {
     private var pageToken: String?
     private var isLastPage = false
 
-    init(_ client: SecretsClient, includesHistory: Bool) { (self.client, self.includesHistory) = (client, includesHistory) }
+    init(_ client: SecretsClient, includesHistory: Bool) { 
+    self.client = client
+    self.includesHistory = includesHistory }
 
     mutating func next() async throws(ClientFailure) -> ImportItem? {
         while page.isEmpty {

@@ -40,7 +40,8 @@ package struct ImportCommands: AsyncParsableCommand {
         }
 
         func importAll(parameters source: ParameterSource) async throws {
-            var (run, source) = (ParameterImporter(cluster: try await cluster(), isDryRun: dryRun, overwrites: overwrite), source)
+            var run = ParameterImporter(cluster: try await cluster(), isDryRun: dryRun, overwrites: overwrite)
+            var source = source
             try await report(ofParameters: true) {
                 guard let item = try await source.next() else { return nil }
                 return try await run.importItem(item.parameter, named: item.name)

@@ -14,7 +14,8 @@ enum JSONSecrets {
         var limits = JSONLimits()
         limits.values = 1_000_000
         // Allow long numbers, since they are passed through verbatim.
-        (limits.numberBytes, limits.exponentDigits) = (65_536, 65_536)
+        limits.numberBytes = 65_536
+        limits.exponentDigits = 65_536
         let root: JSONValue
         do throws(JSONError) { root = try JSONReader.readSecret(text.bytes, limits: limits) } catch {
             let line = text.withUnsafeBytes { $0.line(at: error.position) }

@@ -32,7 +32,8 @@ struct ParameterPlan {
         // Versions that the source has dropped since an earlier import cannot be compared.
         let compared = known.filter { $0.number >= firstReal || $0.number == reached }
         if reached <= replay.count, compared.allSatisfy({ $0.hasContent(of: replay[$0.number - 1]) }) {
-            (writes, self.offset) = (Array(replay[reached...]), offset)
+            writes = Array(replay[reached...])
+            self.offset = offset
         } else if known.last?.hasContent(of: newest) != true {
             conflicts = ["newest version"]
         }

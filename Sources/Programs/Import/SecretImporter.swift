@@ -129,7 +129,8 @@ struct SecretImporter {
     private mutating func compare(
         _ secret: ImportedSecret, _ name: String, with labels: Set<String>
     ) async throws -> (missing: [String], different: [String]) {
-        var (missing, different): ([String], [String]) = ([], [])
+        var missing: [String] = []
+        var different: [String] = []
         for version in secret.versions {
             for label in version.labels {
                 guard labels.contains(label) else {

@@ -32,7 +32,8 @@ struct VaultAddress: Equatable {
                     + "or give the address of the active node")
         }
         // Compare decoded segments, since Vault percent-encodes fewer characters than this client.
-        let (given, requested) = (whole.path.split(separator: "/"), resource.split(separator: "/"))
+        let given = whole.path.split(separator: "/")
+        let requested = resource.split(separator: "/")
         guard given.suffix(requested.count).map(\.percentDecoded) == requested.map(\.percentDecoded) else { return nil }
         let moved = VaultAddress(endpoint: whole.endpoint, path: given.dropLast(requested.count).map { "/\($0)" }.joined())
         // Vault responds to a path with consecutive slashes by redirecting to the same server.

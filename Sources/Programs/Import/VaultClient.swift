@@ -30,7 +30,8 @@ struct VaultClient {
         var tls = ClientTLS(
             authorities: authorities ?? variable("VAULT_CACERT") ?? variable("VAULT_CAPATH"),
             advice: "give Vault's authority with --from-ca-bundle, VAULT_CACERT or VAULT_CAPATH")
-        let (certificate, key) = (variable("VAULT_CLIENT_CERT"), variable("VAULT_CLIENT_KEY"))
+        let certificate = variable("VAULT_CLIENT_CERT")
+        let key = variable("VAULT_CLIENT_KEY")
         guard (certificate == nil) == (key == nil) else {
             throw CommandFailure(description: "a client certificate needs both VAULT_CLIENT_CERT and VAULT_CLIENT_KEY; set the other one, too")
         }
@@ -89,7 +90,9 @@ struct VaultAnswer {
     init(_ answer: ClientResponse) {
         status = answer.status
         var limits = JSONLimits()
-        (limits.values, limits.depth, limits.numberBytes) = (1_000_000, 100, 65_536)
+        limits.values = 1_000_000
+        limits.depth = 100
+        limits.numberBytes = 65_536
         do throws(JSONError) { members = try JSONReader.readSecret(answer.body.bytes, limits: limits) } catch {
             guard answer.status == 200 else { return }
             failureReason =

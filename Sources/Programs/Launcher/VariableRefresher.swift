@@ -24,7 +24,8 @@ struct VariableRefresher {
             do throws(ClientFailure) {
                 use(try await fetcher.fetch(isFirst: false))
                 if retry != nil { logger.notice("the secrets can be fetched again") }
-                (schedule, retry) = (RetrySchedule(due: .now), nil)
+                schedule = RetrySchedule(due: .now)
+                retry = nil
             } catch {
                 logger.warning("cannot refresh the secrets; the program keeps running with the old ones", metadata: ["reason": "\(error)"])
                 schedule.recordFailure(at: .now, jitter: .random(in: 0...1))

@@ -27,7 +27,8 @@ struct AuthorizationCodeFlow {
 
     /// Signs in with a browser on any machine; the user pastes the authorization code into the terminal.
     func signInWithPastedCode() async throws -> LoginToken {
-        let (client, redirect) = (Self.clientPrefix + "cross-device", server.endpoint.url + "/v1/sessions/confirmation")
+        let client = Self.clientPrefix + "cross-device"
+        let redirect = server.endpoint.url + "/v1/sessions/confirmation"
         FileHandles.printToStandardError("Sign in at this address, on any machine:\n\n\(url(client: client, redirect: redirect))\n\nThen paste the code here:")
         guard let line = readLine() else {
             throw CommandFailure(description: "standard input ended before a code came; run the command on a terminal")

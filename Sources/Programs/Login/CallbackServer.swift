@@ -55,7 +55,9 @@ private final class CallbackHandler: ChannelInboundHandler {
     private let state: String
     private let promise: EventLoopPromise<AuthorizationAnswer>
 
-    init(state: String, promise: EventLoopPromise<AuthorizationAnswer>) { (self.state, self.promise) = (state, promise) }
+    init(state: String, promise: EventLoopPromise<AuthorizationAnswer>) { 
+    self.state = state
+    self.promise = promise }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard case .head(let request) = unwrapInboundIn(data) else { return }

@@ -19,7 +19,8 @@ struct ProfileEdit {
         }
         let authorities = try source.read("ca-bundle", Self.absolutePath)
         settings = [("region", region), ("endpoint_url", endpoint.url)] + (authorities.map { [("ca_bundle", $0)] } ?? [])
-        (self.profile, self.endpoint) = (profile, endpoint)
+        self.profile = profile
+        self.endpoint = endpoint
         path = realpath(profile.configFile, nil).map(Self.consumeCString) ?? profile.configFile
         var status = stat()
         if lstat(path, &status) == 0, status.st_mode & S_IFMT != S_IFREG {

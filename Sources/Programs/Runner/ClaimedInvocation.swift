@@ -32,7 +32,12 @@ struct ClaimedInvocation: Sendable {
             let timeout = function["Timeout"]?.integer(in: 1...900), let memory = function["MemorySize"]?.integer(in: 1...1 << 20),
             let keyID = key["AccessKeyId"]?.text, let secret = key["SecretAccessKey"]?.text
         else { return nil }
-        (self.id, self.payload, self.name, self.arn, timeoutSeconds, memoryMiB) = (id, payload, name, arn, timeout, memory)
+        self.id = id
+        self.payload = payload
+        self.name = name
+        self.arn = arn
+        timeoutSeconds = timeout
+        memoryMiB = memory
         isTest = if case .bool(true)? = json["IsTest"] { true } else { false }
         credentials = AccessCredentials(accessKeyID: keyID, secret: SecretBytes(utf8: secret), sessionToken: key["SessionToken"]?.text)
         claimDeadline = .now + .seconds(timeout + Self.marginSeconds)

@@ -13,10 +13,13 @@ struct FunctionOutcome: Sendable {
     private(set) var failure: FunctionFailure?
 
     /// Creates the successful outcome of a built-in function.
-    init(message: String) { (isError, payload) = (false, String(decoding: JSONText.bytes(["message": message]), as: UTF8.self)) }
+    init(message: String) { 
+    isError = false
+    payload = String(decoding: JSONText.bytes(["message": message]), as: UTF8.self) }
 
     init(_ failure: FunctionFailure) {
-        (isError, self.failure) = (true, failure)
+        isError = true
+        self.failure = failure
         payload = String(decoding: JSONText.bytes(["errorType": failure.type, "errorMessage": failure.message]), as: UTF8.self)
     }
 
@@ -31,7 +34,9 @@ struct FunctionOutcome: Sendable {
         }
     }
 
-    private init(isError: Bool, payload: String) { (self.isError, self.payload) = (isError, payload) }
+    private init(isError: Bool, payload: String) { 
+    self.isError = isError
+    self.payload = payload }
 
     /// Raw control characters are invalid in JSON, and escaping them could push the report over a node's request size
     /// limit.
@@ -55,7 +60,9 @@ struct FunctionFailure: Error, Equatable, CustomStringConvertible {
     let type: String
     let message: String
 
-    init(_ type: String, _ message: String) { (self.type, self.message) = (type, message) }
+    init(_ type: String, _ message: String) { 
+    self.type = type
+    self.message = message }
 
     /// An error that the owner of the function or the secret must fix.
     static func configuration(_ message: String) -> FunctionFailure { FunctionFailure("Function.InvalidConfiguration", message) }

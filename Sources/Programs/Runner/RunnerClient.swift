@@ -109,7 +109,9 @@ final class RunnerClient: Sendable {
     private func failOver(_ node: Int) {
         let idle: [HTTPSConnection] = state.withLock { state in
             guard state.node == node else { return [] }
-            defer { (state.node, state.idle) = ((node + 1) % endpoints.count, []) }
+            defer { 
+            state.node = (node + 1) % endpoints.count
+            state.idle = [] }
             return state.idle
         }
         // Close in the background, since a hung node would block the shutdown of the connection.

@@ -46,7 +46,8 @@ struct RunnerLoop: Sendable {
     private func serve() async {
         let counter = CompletionCounter()
         await withTaskGroup(of: Void.self) { group in
-            var (started, collected) = (0, 0)
+            var started = 0
+            var collected = 0
             while !events.isStopping {
                 if started - collected >= concurrency || collected < counter.done.load(ordering: .relaxed) {
                     await group.next()

@@ -9,13 +9,15 @@ enum CommandSuggestion {
     /// - Returns: A "did you mean" message if the first unknown word is in a subcommand position and resembles a
     ///   command; otherwise nil.
     static func message(for arguments: [String], of root: any ParsableCommand.Type) -> String? {
-        var (group, path) = (root, root._commandName)
+        var group = root
+        var path = root._commandName
         for word in arguments.prefix(while: { !$0.hasPrefix("-") }) {
             guard let subcommand = subcommands(of: group).first(where: { $0._commandName == word || $0.configuration.aliases.contains(word) }) else {
                 let meant = commands(meantBy: word, in: group).prefix(countMax).map { "'\(path) \($0)'" }
                 return meant.isEmpty ? nil : "'\(path)' has no command '\(word)'. Did you mean \(meant.joined(separator: " or "))?"
             }
-            (group, path) = (subcommand, "\(path) \(word)")
+            group = subcommand
+            path = "\(path) \(word)"
         }
         return nil
     }

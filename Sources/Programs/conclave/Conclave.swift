@@ -45,7 +45,8 @@ struct Conclave: AsyncParsableCommand, Sendable {
             // An error may quote user-supplied text, so it is printed here instead of by ArgumentParser.
             let arguments = Array(Swift.CommandLine.arguments.dropFirst())
             let refusal = (error as? ValidationError).map { HelpText.usageError($0, of: arguments, under: Self.self) }
-            let (message, status) = (refusal ?? fullMessage(for: error, columns: nil), exitCode(for: error))
+            let message = refusal ?? fullMessage(for: error, columns: nil)
+            let status = exitCode(for: error)
             let text = status.isSuccess ? HelpText.endingWithExample(message, of: Self.self) : message
             if !text.isEmpty { _ = FileHandles.write(text + "\n", to: status.isSuccess ? STDOUT_FILENO : STDERR_FILENO) }
             Glibc.exit(status.rawValue)

@@ -10,11 +10,13 @@ enum HelpText {
     /// Formats a validation error with the subcommand's usage. ArgumentParser would show the usage of `root` for an
     /// error thrown outside its parser.
     static func usageError(_ error: ValidationError, of arguments: [String], under root: any ParsableCommand.Type) -> String {
-        var (command, path) = (root, root._commandName)
+        var command = root
+        var path = root._commandName
         for word in arguments {
             let subcommands = command.configuration.subcommands
             guard let next = subcommands.first(where: { $0._commandName == word || $0.configuration.aliases.contains(word) }) else { break }
-            (command, path) = (next, "\(path) \(next._commandName)")
+            command = next
+            path = "\(path) \(next._commandName)"
         }
         return "Error: \(error.message)\nUsage: \(root.usageString(for: command))\n  See '\(path) --help' for more information."
     }

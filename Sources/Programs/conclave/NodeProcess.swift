@@ -147,7 +147,8 @@ struct NodeProcess {
     /// Creates the node's single ``Services``, whose caches are shared by API calls, admin requests and leader tasks.
     private func makeServices(_ node: NodeContext, _ capabilities: [any Capability], _ recorder: CallRecorder?, _ budget: FileDescriptorBudget) -> Services
     {
-        let (log, clock) = (node.member.node, node.member.node.clock)
+        let log = node.member.node
+        let clock = node.member.node.clock
         let components = capabilities.flatMap { $0.makeComponents() } + [AdminQueryContext(on: node)]
         return Services(
             state: ReplicatedState(store: node.store, log: log, applier: log.applier, components: components, logger: logger),
@@ -158,7 +159,8 @@ struct NodeProcess {
     /// - Returns: The keyring and the audit records of how it was unsealed; nil if the node is asked to stop first.
     private func openKeyring(_ process: ProcessEvents) async throws -> (keyring: Keyring, records: [AuditRecord])? {
         let sealed = try SealedKeyring(path: directory.keyringFile)
-        let (keys, closing) = (SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: sealed.clusterID), CloseMarker(of: directory))
+        let keys = SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: sealed.clusterID)
+        let closing = CloseMarker(of: directory)
         if !closing.state.isClosed, let keyring = try await keys.openByFiles(sealed) { return (keyring, []) }
         let node = SealedNode(sealed, keys: keys, closing: closing, findings: findings, logger: logger)
         let admin = try await AdminServer.start(at: directory.adminSocket, group: MultiThreadedEventLoopGroup.singleton) {
@@ -290,7 +292,10 @@ struct NodeProcess {
     private func serveClients(
         _ node: NodeContext, _ services: Services, _ record: ClusterRecord, _ budget: FileDescriptorBudget, _ process: ProcessEvents
     ) async throws {
-        let (member, store, counters, region) = (node.member, node.store, node.counters, node.store.scope.region)
+        let member = node.member
+        let store = node.store
+        let counters = node.counters
+        let region = node.store.scope.region
         let issuedAt = try await member.certificateTime()
         let tls = TLSContextBox(try TLSContext.api(credential: try credential(record, store, at: issuedAt)))
         let server = try await Self.startListener("listen", settings.host, settings.port) {

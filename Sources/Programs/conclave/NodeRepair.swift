@@ -45,7 +45,11 @@ final class NodeRepair: Sendable {
     init(_ record: DamageRecord, in directory: DataDirectory, _ configuration: ClusterMember.Configuration, findings: FindingRegistry, logger: Logger)
         throws
     {
-        (self.record, self.directory, self.configuration, self.findings, self.logger) = (record, directory, configuration, findings, logger)
+        self.record = record
+        self.directory = directory
+        self.configuration = configuration
+        self.findings = findings
+        self.logger = logger
         isOnlyMember = try !KnownNodes.read(directory.knownNodesFile).contains { $0.state == .active && $0.id != configuration.node.id }
         chosenSource.withLock { $0 = record.chosenSource.map(NodeID.init) }
     }
@@ -81,7 +85,9 @@ final class NodeRepair: Sendable {
             return try open(directory.newStateDirectory)
         }
         let start = ContinuousClock.now
-        var (nextAttempt, lastChoice, hasTriedLocalData) = (start, NodeID?.none, false)
+        var nextAttempt = start
+        var lastChoice = NodeID?.none
+        var hasTriedLocalData = false
         while !process.isStopping {
             if let received = repair.links.takeChosenSource() { chosenSource.withLock { $0 = received } }
             let chosen = chosenSource.withLock { $0 }

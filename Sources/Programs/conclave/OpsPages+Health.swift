@@ -22,7 +22,8 @@ extension OpsPages {
         let trail = node.trail.map { $0.isFailing && $0.recording.isOn } == true ? #","audit":"failing""# : ""
         let disk = isDiskHanging ? #","disk":"hangs""# : ""
         let state = isTrusted ? "" : #","state":"untrusted""#
-        let (status, leader) = (canServe ? "ok" : "unavailable", facts.leader.map(\.description) ?? "null")
+        let status = canServe ? "ok" : "unavailable"
+        let leader = facts.leader.map(\.description) ?? "null"
         let line = #"{"status":"\#(status)","role":"\#(role)","leader":\#(leader)\#(trail)\#(clock)\#(disk)\#(state)}"#
         return OpsResponder.Health(canServe: canServe, line: line)
     }

@@ -53,7 +53,8 @@ package struct CommandClient {
     /// - Parameter path: The percent-encoded path after `/2015-03-31/functions`.
     package func lambda(_ method: HTTPMethod, _ path: String = "", query: String = "", body: String = "") async throws -> SecretsAnswer {
         let path = "/2015-03-31/functions" + path
-        let (body, credentials) = (ByteBuffer(string: body), try await credentials.current())
+        let body = ByteBuffer(string: body)
+        let credentials = try await credentials.current()
         return SecretsAnswer(try await connection.send(method, path: path, query: query, body: body, to: "lambda", as: credentials, region: region))
     }
 

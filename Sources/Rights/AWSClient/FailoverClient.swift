@@ -28,7 +28,10 @@ package struct FailoverClient: Sendable {
 
     /// - Parameter credentials: Credentials that the caller renews itself, or nil to let the client fetch its own.
     package init(nodes: Failover, settings: ClientSettings, credentials: AccessCredentials?, logger: Logger?) {
-        (self.nodes, self.settings, self.credentials, self.logger) = (nodes, settings, credentials, logger)
+        self.nodes = nodes
+        self.settings = settings
+        self.credentials = credentials
+        self.logger = logger
         renewsCredentials = credentials == nil
     }
 

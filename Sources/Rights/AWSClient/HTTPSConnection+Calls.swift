@@ -16,7 +16,8 @@ extension HTTPSConnection {
         _ operation: String, of service: String = "secretsmanager", as credentials: AccessCredentials, region: String,
         _ write: (inout JSONWriter) -> Void
     ) async throws(ClientFailure) -> SecretsAnswer {
-        let (body, isSSM) = (Self.body(write), service == ParameterEntry.service)
+        let body = Self.body(write)
+        let isSSM = service == ParameterEntry.service
         let answer = try await post(
             target: "\(service).\(operation)", service: isSSM ? "ssm" : service.lowercased(), body: body, as: credentials, region: region)
         return SecretsAnswer(answer, hasParameters: isSSM && operation.hasPrefix("GetParameter"))

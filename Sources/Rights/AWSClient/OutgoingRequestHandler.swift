@@ -71,7 +71,8 @@ final class OutgoingRequestHandler: ChannelDuplexHandler {
         // Close before the caller resumes and sends its next request on this connection. The server may wait for this
         // side to close first.
         if !response.head.isKeepAlive { end(context, ChannelError.eof) }
-        let (status, headers) = (Int(response.head.status.code), response.head.headers)
+        let status = Int(response.head.status.code)
+        let headers = response.head.headers
         answer.succeed(
             ClientResponse(
                 status: status, body: body, location: headers.first(name: "location"), retryAfter: headers.first(name: "retry-after"),

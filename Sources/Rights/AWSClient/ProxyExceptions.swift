@@ -15,7 +15,8 @@ struct ProxyExceptions {
 
     /// - Parameter host: A host name, or an IP address without brackets.
     func contains(_ host: String, port: UInt16) -> Bool {
-        let (name, address) = (Self.withoutEmptyLabels(host.lowercased()), Self.bits(of: host))
+        let name = Self.withoutEmptyLabels(host.lowercased())
+        let address = Self.bits(of: host)
         return entries.contains { entry in
             let withPort = NodeAddress(entry.hasPrefix("*.") ? String(entry.dropFirst()) : entry)
             if let withPort, withPort.port != port { return false }

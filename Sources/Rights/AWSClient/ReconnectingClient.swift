@@ -18,7 +18,9 @@ package actor ReconnectingClient {
 
     package nonisolated var endpoint: APIEndpoint { settings.endpoint }
 
-    package init(_ settings: ClientSettings, answerByteCountMax: Int) { (self.settings, self.answerByteCountMax) = (settings, answerByteCountMax) }
+    package init(_ settings: ClientSettings, answerByteCountMax: Int) { 
+    self.settings = settings
+    self.answerByteCountMax = answerByteCountMax }
 
     /// - Parameter allowsStaleRead: Whether to fall back to a stale read if the cluster has no quorum.
     /// - Returns: The response's JSON body.
@@ -44,7 +46,8 @@ package actor ReconnectingClient {
     }
 
     private func send(_ operation: String, _ json: [UInt8], isStale: Bool) async throws(ClientFailure) -> ClientResponse {
-        let (credentials, region) = (try await currentCredentials(), settings.region)
+        let credentials = try await currentCredentials()
+        let region = settings.region
         let headers =
             [("content-type", "application/x-amz-json-1.1"), ("x-amz-target", "Conclave.\(operation)")]
             + (isStale ? [("x-conclave-consistency", "stale")] : [])

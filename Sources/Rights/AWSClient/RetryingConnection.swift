@@ -99,7 +99,8 @@ package struct SecretsClient {
     package mutating func call(
         _ operation: String, of service: String = "secretsmanager", isRepeatable: Bool = true, _ write: (inout JSONWriter) -> Void
     ) async throws(ClientFailure) -> SecretsAnswer {
-        let (credentials, region) = (self.credentials, self.region)
+        let credentials = self.credentials
+        let region = self.region
         return try await connection.send { connection async throws(ClientFailure) -> RetryingConnection.Outcome<SecretsAnswer> in
             let signer = try await credentials.current()
             do throws(ClientFailure) {

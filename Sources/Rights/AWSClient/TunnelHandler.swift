@@ -67,7 +67,9 @@ final class TunnelHandler: ChannelInboundHandler {
     private func finish(_ result: Result<Void, any Error>) {
         deadline?.cancel()
         let promise = opened
-        (opened, deadline, head) = (nil, nil, [])
+        opened = nil
+        deadline = nil
+        head = []
         promise?.completeWith(result)
     }
 }

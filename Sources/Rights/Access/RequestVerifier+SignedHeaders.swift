@@ -12,7 +12,8 @@ extension RequestVerifier {
             let byte = ASCII.lowerCased(text.byte(at: i))
             if byte == ASCII.semicolon {
                 if matched == 4 && nameByteCount == 4 { return true }
-                (matched, nameByteCount) = (0, 0)
+                matched = 0
+                nameByteCount = 0
             } else {
                 if matched == nameByteCount && matched < 4 && byte == host.utf8Start[matched] { matched += 1 }
                 nameByteCount += 1

@@ -20,11 +20,14 @@ final class SigningKeyCache: Sendable {
         let days: [(day: UInt64, key: HMACKey)]
 
         init(_ key: AccessKey, days: [(day: UInt64, key: HMACKey)]) {
-            (generation, secret, self.days) = (key.generation, key.secret, days.sorted { $0.day > $1.day })
+            generation = key.generation
+            secret = key.secret
+            self.days = days.sorted { $0.day > $1.day }
         }
 
         func belongs(to key: AccessKey) -> Bool {
-            let (mine, other) = (secret, key.secret)
+            let mine = secret
+            let other = key.secret
             return generation == key.generation && (mine === other || isEqualInConstantTime(mine.bytes, other.bytes))
         }
 
@@ -53,9 +56,12 @@ final class SigningKeyCache: Sendable {
 
     /// For tests: the numbers of lookups and derivations, and of cached access keys and signing keys.
     var statistics: (uses: UInt64, derivations: Int, accessKeys: Int, signingKeys: Int) {
-        var (uses, derivations) = (UInt64(0), 0)
+        var uses = UInt64(0)
+        var derivations = 0
         let held = entries.values
-        counts.forEach { (uses, derivations) = (uses + $0.uses, derivations + $0.derivations) }
+        counts.forEach { 
+        uses = uses + $0.uses
+        derivations = derivations + $0.derivations }
         return (uses, derivations, held.count, held.reduce(0) { $0 + $1.days.count })
     }
 

@@ -12,7 +12,8 @@ package struct Policy: Sendable {
         var reader = PolicyReader(use: use, isStored: false)
         statements = try reader.read(document)
         if let flaw = reader.violation { throw flaw }
-        (self.use, self.arn) = (use, arn)
+        self.use = use
+        self.arn = arn
     }
 
     /// Parses a stored document. It may have unique IDs as principals, and anything that an earlier release accepted;
@@ -23,13 +24,20 @@ package struct Policy: Sendable {
     package init(stored document: String, for use: PolicyUse, arn: String? = nil) throws(PolicyError) {
         var reader = PolicyReader(use: use, isStored: true)
         statements = try reader.read(document)
-        (self.use, self.arn) = (use, arn)
+        self.use = use
+        self.arn = arn
     }
 
     /// Merges two policies of one resource, so that they are evaluated together.
-    package init(_ one: Policy, and other: Policy?) { (use, arn, statements) = (one.use, nil, one.statements + (other?.statements ?? [])) }
+    package init(_ one: Policy, and other: Policy?) { 
+    use = one.use
+    arn = nil
+    statements = one.statements + (other?.statements ?? []) }
 
-    init(_ statements: [Statement], for use: PolicyUse) { (self.use, arn, self.statements) = (use, nil, statements) }
+    init(_ statements: [Statement], for use: PolicyUse) { 
+    self.use = use
+    arn = nil
+    self.statements = statements }
 
     /// All entries of `Principal` and `NotPrincipal`.
     private var principals: Set<PrincipalPattern> { Set(statements.flatMap { $0.principals?.entries ?? [] }) }

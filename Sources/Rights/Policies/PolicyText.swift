@@ -26,7 +26,8 @@ package enum PolicyText {
 
         let text = Array(document.utf8)
         var result: [UInt8] = []
-        var (position, number) = (0, 0)
+        var position = 0
+        var number = 0
         while position < text.count {
             var end = position + 1
             if text[position] == UInt8(ascii: "\"") {

@@ -16,7 +16,8 @@ extension Condition {
         .sourceVPC, .sourceVPCEndpoint,
     ]
     /// The shortest prefix lengths at which a network still restricts the caller.
-    private static let (v4BitsMin, v6BitsMin) = (8, 32)
+    private static let v4BitsMin = 8
+    private static let v6BitsMin = 32
 
     /// Whether only specific callers can meet the condition.
     var pinsCaller: Bool {

@@ -72,7 +72,8 @@ package struct FieldReader: Sequence, IteratorProtocol {
 
     package mutating func next() -> (field: AuditField, text: UnsafeRawBufferPointer)? {
         while let tag = rest.first {
-            var (start, count) = (1, 0)
+            var start = 1
+            var count = 0
             repeat {
                 guard start < rest.count, start < 5 else { return nil }
                 count |= Int(rest[start] & 0x7F) << (7 * (start - 1))

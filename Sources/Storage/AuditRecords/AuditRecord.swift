@@ -13,7 +13,9 @@ package struct AuditRecord: Equatable, Sendable {
     package var fields: AuditFields
 
     package init(_ fields: AuditFields, at time: Int64, request: AuditID = .random()) {
-        (self.fields, self.time, self.request) = (fields, time, request)
+        self.fields = fields
+        self.time = time
+        self.request = request
     }
 
     /// Writes the record with a length prefix.
@@ -64,7 +66,9 @@ package struct AuditID: Hashable, Codable, Sendable, CustomStringConvertible {
     package let high: UInt64
     package let low: UInt64
 
-    package init(high: UInt64, low: UInt64) { (self.high, self.low) = (high, low) }
+    package init(high: UInt64, low: UInt64) { 
+    self.high = high
+    self.low = low }
 
     package init?(_ text: String) {
         let digits = text.filter { $0 != "-" }

@@ -7,7 +7,9 @@ package struct ChainHead: Equatable, Codable, Sendable {
     package var count: UInt64
     package var link: AuditID
 
-    package init(count: UInt64, link: AuditID) { (self.count, self.link) = (count, link) }
+    package init(count: UInt64, link: AuditID) { 
+    self.count = count
+    self.link = link }
 }
 
 extension ChainHead {

@@ -6,7 +6,8 @@ internal import Synchronization
 /// Age and size limits for an audit trail.
 package struct Retention: Sendable {
     /// The system event that records a deletion, and the name of its detail that holds the last deleted record number.
-    static let (action, detail) = ("AuditRecordsDeleted", "through")
+    static let action = "AuditRecordsDeleted"
+    static let detail = "through"
 
     package var days = 400
     /// The size limit for the compressed files.
@@ -52,7 +53,8 @@ extension Trail {
         let now = clock()
         guard isConfirmed(now) else { return total }
         let oldest = now - Int64(retention.days) * 86_400_000
-        var (filesToDelete, remaining) = ([TrailFile](), total)
+        var filesToDelete = [TrailFile]()
+        var remaining = total
         for (file, byteCount) in files {
             guard let byteCount, file.last < needed, try remaining > retention.byteCount || directory.summary(of: file)?.packedAt ?? .max < oldest else {
                 break

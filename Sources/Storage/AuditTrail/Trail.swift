@@ -78,7 +78,10 @@ package final class Trail: Sendable {
         if let damaged {
             logger.error("a record of the audit trail is damaged; run 'conclave audit verify'", metadata: ["record": "\(damaged)"])
         }
-        (self.failureMode, self.logger, self.clock, atStartup) = (failureMode, logger, clock, (head.count, clock()))
+        self.failureMode = failureMode
+        self.logger = logger
+        self.clock = clock
+        atStartup = (head.count, clock())
         self.recording = recording
         state = Mutex(State(head: head))
         if damaged != nil { reportDamage() }
@@ -202,13 +205,19 @@ package final class Trail: Sendable {
         do {
             try records.withEach { try writer.write($0) }
         } catch {
-            state.withLock { ($0.head, $0.stallTicks, $0.missedCount) = (writer.head, nil, $0.missedCount + Int(end - writer.head.count)) }
+            state.withLock { 
+            $0.head = writer.head
+            $0.stallTicks = nil
+            $0.missedCount = $0.missedCount + Int(end - writer.head.count) }
             return fail("\(error)")
         }
         let (completed, wasFailing) = state.withLock { state in
-            defer { (state.inFlightWaiters, state.failure) = ([], nil) }
+            defer { 
+            state.inFlightWaiters = []
+            state.failure = nil }
             hasFailure.store(false, ordering: .relaxed)
-            (state.head, state.stallTicks) = (writer.head, nil)
+            state.head = writer.head
+            state.stallTicks = nil
             state.reportedCount += gap ?? 0
             return (state.inFlightWaiters, state.failure != nil)
         }
@@ -225,7 +234,11 @@ package final class Trail: Sendable {
     /// Records the failure and completes all waiters with false. Returns whether the trail was not already failing.
     private func failWaiters(_ reason: String) -> Bool {
         let (waiters, isNewFailure) = state.withLock { state in
-            defer { (state.records, state.waiters, state.inFlightWaiters, state.failure) = (QueuedRecords(), [], [], reason) }
+            defer { 
+            state.records = QueuedRecords()
+            state.waiters = []
+            state.inFlightWaiters = []
+            state.failure = reason }
             hasFailure.store(true, ordering: .relaxed)
             state.missedCount += state.records.count
             return (state.inFlightWaiters + state.waiters, state.failure == nil)

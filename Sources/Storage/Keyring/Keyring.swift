@@ -111,7 +111,8 @@ package final class Keyring: Sendable {
     /// are on disk.
     func change(at path: String, _ body: (_ file: inout KeyringFile, _ root: inout SecretBytes) throws(KeyringError) -> Void) throws(KeyringError) {
         try changeLock.withLock { _ throws(KeyringError) in
-            var (file, root) = (self.file, self.root)
+            var file = self.file
+            var root = self.root
             try body(&file, &root)
             let changed = try KeySet(file, root: root)
             try PrivateFile.write(file.encode().span.bytes, to: path)

@@ -104,7 +104,8 @@ struct DurableFileTests {
     func staleDrafts() throws {
         try DurableFile.makeDirectory(directory)
         defer { try? FileManager.default.removeItem(atPath: directory) } // as above
-        let (old, new) = (".partial-00000000000009af", ".partial-0000000000000002")
+        let old = ".partial-00000000000009af"
+        let new = ".partial-0000000000000002"
         for (name, age) in [(".partial", 2.0), (old, 2), (new, 0), (".partial-20261220", 2)] {
             #expect(FileManager.default.createFile(atPath: path + name, contents: Data()))
             try FileManager.default.setAttributes([.modificationDate: Date(timeIntervalSinceNow: -age * 86_400)], ofItemAtPath: path + name)
@@ -133,7 +134,8 @@ struct DurableFileTests {
         try DurableFile.makeDirectory(directory)
         defer { try? FileManager.default.removeItem(atPath: directory) } // as above
         do {
-            let (first, second) = (try DurableFile(path: path), try DurableFile(path: path))
+            let first = try DurableFile(path: path)
+            let second = try DurableFile(path: path)
             try first.write("first".utf8.span.bytes)
             try second.write("second".utf8.span.bytes)
             #expect(try FileManager.default.contentsOfDirectory(atPath: directory) == [])

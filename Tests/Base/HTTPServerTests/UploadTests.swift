@@ -21,7 +21,8 @@ struct UploadTests {
     @Test func `a body dropped for lack of memory is still hashed`() {
         let budget = InputBudget(byteCountMax: 1_000_000)
         do {
-            let (first, second) = (upload(budget), upload(budget))
+            let first = upload(budget)
+            let second = upload(budget)
             defer { withExtendedLifetime(first) {} }
             let hash = Self.body.withUnsafeBytes { SHA256.hash($0.bytes) }
             #expect(first.finish() == hash && second.finish() == hash)

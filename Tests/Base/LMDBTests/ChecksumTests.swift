@@ -56,7 +56,8 @@ struct ChecksumTests {
     func flippedKey() throws {
         try withEnvironment { environment in
             let table = try environment.openChecksummedTables(Self.requests)[0]
-            let (key, value) = (Array("policy-8".utf8), Array("deny".utf8))
+            let key = Array("policy-8".utf8)
+            let value = Array("deny".utf8)
             try environment.write { txn in try table.put(key, value, in: &txn) }
             let reports = Counter()
             environment.onDamage { reports.value.add(1, ordering: .relaxed) }
@@ -143,7 +144,8 @@ struct ChecksumTests {
         try withEnvironment { environment in
             let table = try environment.openChecksummedTables(Self.requests)[1]
             try environment.write { txn in try table.put([1], Array("the first value".utf8), in: &txn) }
-            let (isReading, mayEnd) = (Flag(), Flag())
+            let isReading = Flag()
+            let mayEnd = Flag()
             let reader = Worker {
                 try environment.read { _ in
                     isReading.raise()

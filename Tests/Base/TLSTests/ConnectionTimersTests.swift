@@ -6,7 +6,8 @@ import Testing
 
 struct ConnectionTimersTests {
     @Test func `each timer that is not cancelled fires once, at its deadline`() {
-        let (loop, timers) = (EmbeddedEventLoop(), ConnectionTimers())
+        let loop = EmbeddedEventLoop()
+        let timers = ConnectionTimers()
         var fired: [UInt64] = []
         // 1 to 1,008, scrambled.
         let times = (1...1_008).map { UInt64($0 * 389 % 1_009) }
@@ -25,7 +26,8 @@ struct ConnectionTimersTests {
     }
 
     @Test func `an action may cancel a timer that is due, and set another`() {
-        let (loop, timers) = (EmbeddedEventLoop(), ConnectionTimers())
+        let loop = EmbeddedEventLoop()
+        let timers = ConnectionTimers()
         var fired: [String] = []
         var pair: [ConnectionTimers.Timer] = []
         pair = (0..<2).map { _ in

@@ -8,7 +8,8 @@ import Testing
 struct AuditSwitchTests {
     @Test("the command and the row have a stable encoding")
     func formats() {
-        var (command, row) = ([UInt8](), [UInt8]())
+        var command = [UInt8]()
+        var row = [UInt8]()
         SwitchAudit(isOn: true, by: nil).write(to: &command)
         AuditSwitch(isOn: false, since: Timestamp(millisecondsSince1970: 2), index: 3, author: nil).write(to: &row)
         #expect(command == [30, 1, 0])

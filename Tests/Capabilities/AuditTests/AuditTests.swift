@@ -50,7 +50,8 @@ struct AuditTests {
         mutation.origin = Origin(node: node, recordCount: 5, call: record)
         expect(mutation.encode().dropLast(plain.encode().count), "06 \(numbers("45")) 01" + encoded)
         #expect(try Mutation(decoding: mutation.encode().span.bytes) == mutation)
-        (plain.level, mutation.level) = (.v0_4, .v0_4)
+        plain.level = .v0_4
+        mutation.level = .v0_4
         #expect(mutation.encode() == plain.encode())
     }
 
@@ -77,7 +78,8 @@ struct AuditTests {
 
     @Test("finds a call by request ID while its file exists, and says whether its outcome is known")
     func findByRequestID() throws {
-        let (path, loop) = (NSTemporaryDirectory() + "/audit-\(AuditID.random())", MultiThreadedEventLoopGroup.singleton.next())
+        let path = NSTemporaryDirectory() + "/audit-\(AuditID.random())"
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
         let trail = try Trail(path: path, key: key, failureMode: .refuse, logger: Logger(label: "test")) { 0 }
         defer { try? FileManager.default.removeItem(atPath: path) }
         let calls = [(AuditKind.write, AuditOutcome.ok), (.write, .unknown), (.act, .ok)].map { AuditRecord(AuditFields($0, "X").with($1), at: 1) }
@@ -117,7 +119,8 @@ struct AuditTests {
     @Test("a full file is compressed, and deleted once it is old and no longer needed", arguments: [Packing.zlib, .zstd])
     func files(packing: Packing) throws {
         let now = Atomic<Int64>(0)
-        let (path, loop) = (NSTemporaryDirectory() + "/audit-\(AuditID.random())", MultiThreadedEventLoopGroup.singleton.next())
+        let path = NSTemporaryDirectory() + "/audit-\(AuditID.random())"
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
         let trail = try Trail(path: path, key: key, failureMode: .refuse, logger: Logger(label: "test")) {
             now.load(ordering: .relaxed)
         }

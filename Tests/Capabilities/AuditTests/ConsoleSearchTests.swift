@@ -20,7 +20,8 @@ struct ConsoleSearchTests {
         #expect(!call(name).with(.ok).without(.sessionStart).isConsoleLookup)
         #expect(!call(name, .write).with(.ok).isConsoleLookup)
         for outcome in [AuditOutcome.denied, .failed, .unknown] { #expect(!call(name).with(outcome).isConsoleLookup) }
-        var (decrypting, partlyDenied) = (call(name).with(.ok), call(name).with(.ok))
+        var decrypting = call(name).with(.ok)
+        var partlyDenied = call(name).with(.ok)
         decrypting.add(.versionRead, "1")
         partlyDenied.add(.outcome, AuditOutcome.denied.rawValue)
         #expect(!decrypting.isConsoleLookup && !partlyDenied.isConsoleLookup)

@@ -12,7 +12,9 @@ struct DamagedTrailTests {
 
     /// Returns a file with records 1 to `count`, and the offset of each record.
     private func file(count: Int, detailByteCount: Int) -> (bytes: [UInt8], starts: [Int]) {
-        var (bytes, head, starts) = (FileContent.header(after: .empty), ChainHead.empty, [Int]())
+        var bytes = FileContent.header(after: .empty)
+        var head = ChainHead.empty
+        var starts = [Int]()
         for number in 1...count {
             var record: [UInt8] = []
             let fields = AuditFields(.read, "X", ["text": String(repeating: "x", count: detailByteCount)])

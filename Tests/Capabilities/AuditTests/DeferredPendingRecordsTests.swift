@@ -90,7 +90,8 @@ struct DeferredPendingRecordsTests {
 
     @Test("deferred records are stored before a key rotation step")
     func rekeying() throws {
-        let (state, deferred) = (try StoreFixture(), DeferredPendingRecords())
+        let state = try StoreFixture()
+        let deferred = DeferredPendingRecords()
         try state.store.environment.write { txn in
             _ = try state.store.apply(creation("a", of: 1), at: 1, term: 0, in: &txn, deferring: deferred)
             #expect(deferred.pending.count == 1)
@@ -127,7 +128,8 @@ struct DeferredPendingRecordsTests {
 
         #expect(try store.environment.statistics().mapSizeBytes >= 4 * configuration.mapSizeBytes)
         let reference = try state(after: log, commitEvery: log.count).store
-        let (left, expected) = (try store.pendingAuditRecords(of: node, limit: .max), try reference.pendingAuditRecords(of: node, limit: .max))
+        let left = try store.pendingAuditRecords(of: node, limit: .max)
+        let expected = try reference.pendingAuditRecords(of: node, limit: .max)
         #expect(left.count == 600 && left.map(\.call) == expected.map(\.call))
         #expect(try store.committedPosition().stateHash == reference.committedPosition().stateHash)
         withExtendedLifetime(directory) {}
@@ -151,7 +153,8 @@ struct DeferredPendingRecordsTests {
             return Array(parts.joined())
         }
         let opened = try rows(of: state).map { row in
-            let (key, sealed) = (Array(row.prefix(25)), Array(row.dropFirst(25)))
+            let key = Array(row.prefix(25))
+            let sealed = Array(row.dropFirst(25))
             return try keyring.openRecord(sealed.span.bytes, table: "audit", key: key.span.bytes)
         }
         #expect(opened == expected)
@@ -160,8 +163,10 @@ struct DeferredPendingRecordsTests {
     @Test("keys, and anchors that clear calls, have a stable encoding")
     func formats() throws {
         func number(_ value: UInt8) -> [UInt8] { [0, 0, 0, 0, 0, 0, 0, value] }
-        let (call, entry) = (PendingAuditRecords.Key(node: node, request: request(2)), PendingAuditRecords.Key(node: node, index: 9))
-        let (callBytes, entryBytes) = ([4, 0, 2].flatMap(number), [4, 9].flatMap(number))
+        let call = PendingAuditRecords.Key(node: node, request: request(2))
+        let entry = PendingAuditRecords.Key(node: node, index: 9)
+        let callBytes = [4, 0, 2].flatMap(number)
+        let entryBytes = [4, 9].flatMap(number)
         #expect(call.bytes.array == [1] + callBytes)
         #expect(entry.bytes.array == [1] + entryBytes)
 

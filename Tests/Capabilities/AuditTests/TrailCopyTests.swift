@@ -55,7 +55,8 @@ final class TrailCopyTests {
 
     @Test("a copy has the original's bytes, fetched in batches of bounded size")
     func sameBytes() throws {
-        let (source, copy) = (try write(8, after: .empty, byteCount: 200_000), try openCopies().open(chain, anchored: 0))
+        let source = try write(8, after: .empty, byteCount: 200_000)
+        let copy = try openCopies().open(chain, anchored: 0)
         let batches = try fetch(copy, from: source)
         #expect(batches.count == 3 && batches.allSatisfy { $0.bytes.count <= CopyBatch.byteCountMax })
         let file = TrailFile(first: 1, last: 8)
@@ -66,7 +67,8 @@ final class TrailCopyTests {
 
     @Test("a compressed file is copied as is, and replaces a partial copy")
     func packedFile() throws {
-        let (first, copy) = (try write(5, after: .empty), try openCopies().open(chain, anchored: 0))
+        let first = try write(5, after: .empty)
+        let copy = try openCopies().open(chain, anchored: 0)
         try fetch(copy, from: ChainReader(directory: original, first: 1, head: try #require(try first.head(at: 3))))
         let source = try write(2, after: first.head)
         try original.pack(TrailFile(first: 1, last: 5), with: .zstd, at: 77)
@@ -77,7 +79,8 @@ final class TrailCopyTests {
 
     @Test("an altered or repeated batch is refused")
     func refusal() throws {
-        let (source, copy) = (try write(3, after: .empty), try openCopies().open(chain, anchored: 0))
+        let source = try write(3, after: .empty)
+        let copy = try openCopies().open(chain, anchored: 0)
         let batch = try source.batch(after: copy.position)
         var changed = batch
         changed.bytes[changed.bytes.count - 20] ^= 1
@@ -88,8 +91,10 @@ final class TrailCopyTests {
 
     @Test("records that the source replaced are kept as a branch, and contradict its anchor")
     func branch() throws {
-        let (old, copies) = (try write(6, after: .empty), openCopies())
-        let (copy, common) = (try copies.open(chain, anchored: 0), try #require(try old.head(at: 4)))
+        let old = try write(6, after: .empty)
+        let copies = openCopies()
+        let copy = try copies.open(chain, anchored: 0)
+        let common = try #require(try old.head(at: 4))
         try fetch(copy, from: old)
         let source = try write(3, after: common)
         #expect(try source.batch(after: copy.position).diverges)
@@ -105,7 +110,8 @@ final class TrailCopyTests {
 
     @Test("a pruned copy is not fetched again, and a missing file is detected")
     func retention() throws {
-        let (source, copies) = (try write(2, after: try write(2, after: try write(2, after: .empty).head).head), openCopies())
+        let source = try write(2, after: try write(2, after: try write(2, after: .empty).head).head)
+        let copies = openCopies()
         let copy = try copies.open(chain, anchored: 0)
         try fetch(copy, from: source)
         _ = try copies.pack(at: 100) { _ in true }

@@ -15,7 +15,8 @@ struct BackupRecordTests {
     @Test("a failure is kept until that work succeeds or the schedule is set again")
     func failures() {
         var record = BackupRecord()
-        let (monday, tuesday) = (StoreFixture.start, StoreFixture.start.adding(milliseconds: StoreFixture.dayMilliseconds))
+        let monday = StoreFixture.start
+        let tuesday = StoreFixture.start.adding(milliseconds: StoreFixture.dayMilliseconds)
         record.change(by: .schedule(BackupSchedule(intervalSeconds: 60, keptCount: 2)), at: monday)
         record.change(by: .done(.save), at: monday)
         record.change(by: .failed(.save, "full"), at: tuesday)

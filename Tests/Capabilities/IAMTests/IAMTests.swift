@@ -202,7 +202,9 @@ struct IAMValidationTests {
 
     @Test func `too many tags cause a validation error`() async throws {
         var members = ["UserName": "a"]
-        for number in 1...51 { (members["Tags.member.\(number).Key"], members["Tags.member.\(number).Value"]) = ("\(number)", "") }
+        for number in 1...51 { 
+        members["Tags.member.\(number).Key"] = "\(number)"
+        members["Tags.member.\(number).Value"] = "" }
         let answer = try await TestService().iam("CreateUser", members, status: 400)
         #expect(
             answer.element("Message") == Self.singleErrorPrefix + "Value at 'tags' failed to satisfy constraint: Member must have length less than or equal to 50")

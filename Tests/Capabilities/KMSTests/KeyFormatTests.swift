@@ -24,7 +24,8 @@ struct KeyFormatTests {
 
     private func check(_ command: Command, _ expectedHex: String) throws {
         let mutation = Mutation(account: .nobody, at: time, keyTerm: 1, command: command)
-        let (bytes, expected) = (mutation.encode(), expectedHex.filter { !$0.isWhitespace })
+        let bytes = mutation.encode()
+        let expected = expectedHex.filter { !$0.isWhitespace }
         #expect(String(hex(bytes).suffix(expected.count)) == expected)
         let decoded = try Mutation(decoding: bytes.span.bytes, schema: Conclave.schema)
         #expect(decoded == mutation)
@@ -33,11 +34,16 @@ struct KeyFormatTests {
     @Test func `key changes and their rows have a stable encoding`() throws {
         let context = EncryptionContext([.init(key: TagKey("k"), value: "v")])
         var key = KeyRecord(id: id, createdAt: time, policy: "p")
-        (key.state, key.description, key.tags) = (.pendingDeletion(time), "d", context.pairs)
-        (key.schedule, key.rotations) = (KeyRecord.Schedule(days: 365, since: time), [KeyRecord.Rotation(at: time, isOnDemand: true)])
+        key.state = .pendingDeletion(time)
+        key.description = "d"
+        key.tags = context.pairs
+        key.schedule = KeyRecord.Schedule(days: 365, since: time)
+        key.rotations = [KeyRecord.Rotation(at: time, isOnDemand: true)]
         let scope = KeyGrant.Scope(operations: ["o"], constraint: KeyGrant.Constraint(context, isExact: true))
         var grant = KeyGrant(key: id, issuer: .nobody, createdAt: time, grantee: "g", scope: scope)
-        (grant.id, grant.name, grant.retiringPrincipal) = ("i", "n", "r")
+        grant.id = "i"
+        grant.name = "n"
+        grant.retiringPrincipal = "r"
         let changes: [KeyChange] = [
             .key(key), .material(key.newest, wrapped: [0xEE]), .alias(KeyAlias(name: "a", key: id, createdAt: time, changedAt: time)),
             .removeAlias("a"), .grant(grant), .removeGrant(id, id: "i"), .destroy(id),
@@ -72,12 +78,16 @@ struct KeyFormatTests {
     }
 
     @Test func `a ciphertext can be decrypted from its format without the keyring`() throws {
-        let (keyring, secret) = (Keyring.forTesting(clusterID: "c"), SecretBytes.random(count: 32))
+        let keyring = Keyring.forTesting(clusterID: "c")
+        let secret = SecretBytes.random(count: 32)
         let reference = KeyGeneration(key: id, number: 2).reference
         #expect(reference == "kms/000000000000/00000000-0000-0000-0000-0000000000ab/2")
         let material = try KeyMaterial(wrapped: try keyring.wrapKeyMaterial(secret, reference: reference), reference: reference, keyring: keyring)
         let blob = material.encrypt(SecretBytes(copying: "x".utf8.span.bytes), context: ["k", "v"])
-        let (salt, nonce, sealed, message) = (Array(blob[58..<74]), Array(blob[74..<86]), Array(blob[86..<103]), Array(blob[..<103]))
+        let salt = Array(blob[58..<74])
+        let nonce = Array(blob[74..<86])
+        let sealed = Array(blob[86..<103])
+        let message = Array(blob[..<103])
         let check = SHA256.hash(message.span.bytes).bytes.prefix(4)
         #expect(hex(Array(blob[..<58])) == "010137" + hex(Array(reference.utf8)))
         #expect(blob[103...] == check)

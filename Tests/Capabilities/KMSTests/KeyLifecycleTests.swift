@@ -88,7 +88,8 @@ struct KeyLifecycleTests {
     }
 
     @Test func `key material is not stored in plaintext`() throws {
-        let (store, reference) = (service.store, key.newest.reference)
+        let store = service.store
+        let reference = key.newest.reference
         let row = try store.environment.read { txn in try store.open(store.tables.keyMaterial, key: reference.utf8.span.bytes, in: txn) }
         let wrapped = try #require(row)
         let material = try store.keyring.unwrapKeyMaterial(wrapped.span.bytes, reference: reference).withUnsafeBytes { Data($0) }

@@ -31,7 +31,9 @@ extension StoreFixture {
     func write(_ name: String, _ text: String = "v", by keyring: Keyring? = nil, _ edit: (inout ParameterCommand.Put) -> Void = { _ in }) throws
         -> Outcome
     {
-        let (id, time, former) = (try ParameterID.of(name), now, try parameter(name)?.current.settings)
+        let id = try ParameterID.of(name)
+        let time = now
+        let former = try parameter(name)?.current.settings
         let value = ParameterValue(encrypting: SecretBytes(utf8: text), for: id.arn(in: store.scope), at: time, under: nil, keyring ?? store.keyring)
         var put = ParameterCommand.Put(
             id: id, overwrites: true, previousSettings: former, settings: former ?? .plain, value: value, author: "ann", description: nil, policies: nil,

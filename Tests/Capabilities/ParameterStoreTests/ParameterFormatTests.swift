@@ -33,7 +33,8 @@ struct ParameterFormatTests {
         let record = ParameterRecord(
             id: id, number: 1, changeIndex: 2, changedAt: Timestamp(millisecondsSince1970: 3), current: version,
             labels: [ParameterLabel(name: "l", version: 4)], tags: [tag])
-        var (row, olderRow): ([UInt8], [UInt8]) = ([], [])
+        var row: [UInt8] = []
+        var olderRow: [UInt8] = []
         record.encode(to: &row)
         let parts: [[UInt8]] = [[1], idBytes, uint64Bytes(1), uint64Bytes(2), uint64Bytes(3), versionBytes, [1, 1, 0x6C], uint64Bytes(4), [1, 1, 0x74, 1, 0x75]]
         #expect(row == Array(parts.joined()))

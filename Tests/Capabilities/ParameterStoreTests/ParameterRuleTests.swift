@@ -29,7 +29,9 @@ struct ParameterRuleTests {
 
     @Test func `a write validated against outdated settings is refused`() throws {
         try fixture.write("a") { $0.settings.allowedPattern = "v" }
-        #expect(try fixture.write("a") { ($0.previousSettings, $0.settings) = (.plain, .plain) } == .refused(.outdated))
+        #expect(try fixture.write("a") { 
+        $0.previousSettings = .plain
+        $0.settings = .plain } == .refused(.outdated))
         #expect(try fixture.write("a") { $0.previousSettings = nil } == .refused(.outdated))
         #expect(try fixture.write("a") { $0.overwrites = false } == .refused(.alreadyExists))
         #expect(try fixture.write("b") { $0.previousSettings = .plain } == .refused(.outdated))
@@ -37,7 +39,8 @@ struct ParameterRuleTests {
     }
 
     @Test func `a write authorized against outdated tags is refused`() throws {
-        let (id, tags) = (try ParameterID.of("a"), [Tag(key: TagKey("team"), value: "blue")])
+        let id = try ParameterID.of("a")
+        let tags = [Tag(key: TagKey("team"), value: "blue")]
         func delete(knowing tags: [State.Tag]) throws -> Outcome {
             let permit = Permit(accounts: [], resourceFingerprint: Digest(tagsOfParameters: [tags]))
             return try fixture.apply(Mutation(account: id.account, at: fixture.now, keyTerm: 1, permit: permit, command: .parameters(.delete([id]))))
@@ -50,7 +53,9 @@ struct ParameterRuleTests {
     @Test func `a deletion leaves only removal records for watchers, and updates the counts`() throws {
         try fixture.write("a")
         try fixture.write("b")
-        try fixture.write("a") { ($0.settings, $0.policies) = (.advanced, [ParameterPolicy(rule: .noChangeNotification(after: day))]) }
+        try fixture.write("a") { 
+        $0.settings = .advanced
+        $0.policies = [ParameterPolicy(rule: .noChangeNotification(after: day))] }
         #expect(try counts() == ParameterCounts(standard: 1, advanced: 1))
         #expect(try fixture.change(.delete([.of("a"), .of("b"), .of("c")])) == .answered(.deleted([.string, .string, nil])))
         #expect(try counts() == ParameterCounts())
@@ -63,14 +68,17 @@ struct ParameterRuleTests {
     }
 
     @Test func `policies use the mutation's time, and a write restarts the no-change period`() throws {
-        let (id, start) = (try ParameterID.of("a"), fixture.now)
+        let id = try ParameterID.of("a")
+        let start = fixture.now
         let rules: [ParameterPolicy.Rule] = [
             .expiration(start.adding(days: 9)), .expirationNotification(before: day), .noChangeNotification(after: day),
         ]
         func finished() throws -> [Bool]? { try fixture.parameter("a")?.current.policies.map(\.isFinished) }
         func due(at time: Timestamp) throws -> Int { try PolicyEnforcer.commands(in: fixture.store, at: time, prunesRemovals: false).count }
         func findings(at time: Timestamp) throws -> [String] { try ParameterFindings(store: fixture.store, now: time).all().map(\.code) }
-        try fixture.write("a") { ($0.settings, $0.policies) = (.advanced, rules.map { ParameterPolicy(rule: $0) }) }
+        try fixture.write("a") { 
+        $0.settings = .advanced
+        $0.policies = rules.map { ParameterPolicy(rule: $0) } }
         #expect(try due(at: start) == 0 && findings(at: start) == [])
 
         let late = start.adding(days: 9).adding(milliseconds: -1)

@@ -15,7 +15,9 @@ struct ParameterScanTests {
     private func pages(of range: ParameterScan.Range, effortMax: Int = 1_000, where isWanted: (ParameterName) -> Bool = { _ in true }) throws -> (
         names: [[String]], openedCount: Int
     ) {
-        var (names, openedCount, cursor): ([[String]], Int, String?) = ([], 0, nil)
+        var names: [[String]] = []
+        var openedCount: Int = 0
+        var cursor: String? = nil
         repeat {
             var scan = ParameterScan(of: StoreFixture.account, after: cursor, budget: effortMax, in: fixture.store)
             let page = try fixture.store.environment.read { txn in

@@ -14,7 +14,8 @@ struct ParameterSearchTests {
     private func pages(
         prefix: String = "/", text: String = "", hasFolders: Bool = true, reach: [String] = [""], where isVisible: ((ParameterRecord) -> Bool)? = nil
     ) throws -> [[String]] {
-        var (pages, cursor): ([[String]], String?) = ([], nil)
+        var pages: [[String]] = []
+        var cursor: String? = nil
         repeat {
             var search = ParameterSearch(in: StoreFixture.account, prefix: prefix, text: text, groupsByFolder: hasFolders, limit: 3, from: cursor)
             while !search.isDone { try search.step(within: Set(reach.map { Array($0.utf8) }), of: fixture.store, where: isVisible) }

@@ -30,7 +30,9 @@ struct LimitsTests {
 
     @Test("callers share fetches, and each gets one that started after it arrived")
     func sharing() async throws {
-        let (pacer, fetches, start) = (FetchPacer(issuerInterval: .milliseconds(100), globalInterval: .zero), StartTimes(), ContinuousClock.now)
+        let pacer = FetchPacer(issuerInterval: .milliseconds(100), globalInterval: .zero)
+        let fetches = StartTimes()
+        let start = ContinuousClock.now
         try await withThrowingDiscardingTaskGroup { group in
             for _ in 0..<200 {
                 group.addTask {
@@ -45,7 +47,8 @@ struct LimitsTests {
 
     @Test("fetches for different issuers are spaced out too")
     func spacing() async throws {
-        let (pacer, start) = (FetchPacer(issuerInterval: .zero, globalInterval: .milliseconds(20)), ContinuousClock.now)
+        let pacer = FetchPacer(issuerInterval: .zero, globalInterval: .milliseconds(20))
+        let start = ContinuousClock.now
         try await withThrowingDiscardingTaskGroup { group in
             for issuer in 0..<6 { group.addTask { try await pacer.runOrJoin(for: "\(issuer)") {} } }
         }

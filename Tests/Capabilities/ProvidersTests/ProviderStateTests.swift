@@ -61,7 +61,8 @@ struct ProviderStateTests {
             return bytes
         }
         let rule = ProviderRule(issuer: "u", hosts: ["h"], authorities: "a", tokenFile: "t", keysURL: "k", refreshSeconds: 60, isImplied: true)
-        let (published, basis) = (PublishedDocuments(discovery: "d", keySet: "s"), number(UInt64(7)))
+        let published = PublishedDocuments(discovery: "d", keySet: "s")
+        let basis = number(UInt64(7))
         let ruleBytes: [[UInt8]] = [[1, 1, 0x75, 1, 1, 0x68, 1, 1, 0x61, 1, 1, 0x74, 1, 1, 0x6B], number(Int64(60)), [1]]
         let cases: [(ProviderCommand, [[UInt8]])] = [
             (.allow("i", rule, nil), [[35, 1, 1, 0x69]] + ruleBytes + [[0]]),

@@ -77,7 +77,8 @@ struct RotationFindingsTests {
     }
 
     @Test func `the findings follow an installed snapshot`() throws {
-        let (other, directory) = (try StoreFixture(keyring: fixture.store.keyring), try SnapshotDirectory())
+        let other = try StoreFixture(keyring: fixture.store.keyring)
+        let directory = try SnapshotDirectory()
         let otherMonitor = RotationFindings(store: other.store)
         #expect(try otherMonitor.findings(at: fixture.now, start).isEmpty)
         try add("s", .now(token: .random()))

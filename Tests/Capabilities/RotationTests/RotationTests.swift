@@ -152,7 +152,8 @@ struct RotationTests {
     }
 
     @Test func `code is deleted once no function uses it`() throws {
-        let (kept, left) = (CodeID(partCount: 1, at: fixture.now), CodeID(partCount: 2, at: fixture.now))
+        let kept = CodeID(partCount: 1, at: fixture.now)
+        let left = CodeID(partCount: 2, at: fixture.now)
         func put(_ id: CodeID) -> Command { .function(.put(name: "f", known: nil, StoredFunction(revision: VersionID("1"), code: id, content: []))) }
         for id in [kept, left] { try fixture.apply(.function(.putCode(id, part: 0, [1]))) }
         #expect(try fixture.apply(put(left)).failure == .rotation(.codeIncomplete))
@@ -205,7 +206,8 @@ struct RotationTests {
 
     @Test func `a check is encoded after its rotation`() throws {
         let check = RotationCommand.check(function: "f", version: VersionID("first"))
-        var (command, expected): ([UInt8], [UInt8]) = ([], [7])
+        var command: [UInt8] = []
+        var expected: [UInt8] = [7]
         command.write(check)
         expected.write("f")
         expected.write(VersionID("first"))
@@ -216,7 +218,8 @@ struct RotationTests {
         try apply(.check(function: Self.function, version: VersionID("first")))
         var rotation = try report().rotation
         let key = try #require(rotation.check?.invocation)
-        var (with, without): ([UInt8], [UInt8]) = ([], [])
+        var with: [UInt8] = []
+        var without: [UInt8] = []
         with.write(rotation)
         rotation.check = nil
         without.write(rotation)
@@ -230,7 +233,9 @@ struct RotationTests {
 
     @Test func `commands and rows have a stable encoding`() throws {
         let key = InvocationKey(account: StoreFixture.account, function: "f", number: 3)
-        let (code, token, copy) = (CodeID(deadline: StoreFixture.start, nonce: 1, partCount: 2), VersionID("t"), NewVersion.of("c", "v", in: "s"))
+        let code = CodeID(deadline: StoreFixture.start, nonce: 1, partCount: 2)
+        let token = VersionID("t")
+        let copy = NewVersion.of("c", "v", in: "s")
         let rotations: [RotationCommand] = [
             .rotate(function: "f", RotationRules(days: 1, expression: "e", duration: "d"), .now(token: token)),
             .rotate(function: "f", nil, .later(copy: copy)), .test(function: "f", copy: copy), .cancel, .retry, .abandon, .wake(token: token),

@@ -44,7 +44,8 @@ struct AccessTests {
         let rest = D.of(D.statement([action], not: true))
         func notAllowedBy(_ kind: String) -> String { "because no \(kind) allows the \(action) action" }
         func tagged(_ value: String) -> String { D.of(D.statement(if: #"{"StringEquals":{"aws:ResourceTag/team":"\#(value)"}}"#)) }
-        let (account, user) = (#"{"AWS":"\#(TestService.otherAccount)"}"#, #"{"AWS":"USER"}"#)
+        let account = #"{"AWS":"\#(TestService.otherAccount)"}"#
+        let user = #"{"AWS":"USER"}"#
         return [
             AccessScenario(name: "own-right", policy: D.of(D.statement([action] + others)), refusal: nil),
             AccessScenario(name: "no-policy", refusal: notAllowedBy("identity-based policy")),

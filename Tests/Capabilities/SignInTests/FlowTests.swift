@@ -24,7 +24,8 @@ struct FlowTests {
 
     @Test("a hundred unknown addresses share a limit, leaving room for new and returning users")
     func unknownAddresses() {
-        var (limiter, total) = (CodeRedemptionLimiter(), 0)
+        var limiter = CodeRedemptionLimiter()
+        var total = 0
         for second in 0..<60 {
             for address in UInt8(0)..<100 { total += takenCount(&limiter, by: .network([address]), of: 5, after: second) }
             #expect(takenCount(&limiter, by: .person([UInt8(second)]), of: 1, after: second) == 1)

@@ -49,7 +49,8 @@ struct PersonTests {
     @Test("a second factor needs a configured value in the ID token")
     mutating func secondFactor() throws {
         #expect(try !person(["amr": .list(["mfa"])]).hasSecondFactor)
-        (settings.mfaAmr, settings.mfaAcr) = (["mfa"], ["gold"])
+        settings.mfaAmr = ["mfa"]
+        settings.mfaAcr = ["gold"]
         #expect(try person(["amr": .list(["pwd", "mfa"])]).hasSecondFactor)
         #expect(try person(["acr": .one("gold")]).hasSecondFactor)
         #expect(try !person(["amr": .list(["gold"])], userinfo: ["acr": .one("gold")]).hasSecondFactor)
@@ -57,7 +58,8 @@ struct PersonTests {
 
     @Test("names that differ only in characters that AWS refuses stay different")
     func names() throws {
-        let (one, other) = (try person(["sub": .one("<b>")]), try person(["sub": .one(">b<")]))
+        let one = try person(["sub": .one("<b>")])
+        let other = try person(["sub": .one(">b<")])
         #expect(one.name.hasPrefix("_b_-") && one.name != other.name)
         #expect(try person(["sub": .one(String(repeating: "x", count: 200))]).name.count == 64)
     }

@@ -36,7 +36,8 @@ struct SignInStateTests {
 
     @Test("a code starts one session, only for the authorized role and before it expires")
     func codes() throws {
-        let (session, late) = (try offer("a"), try offer("b"))
+        let session = try offer("a")
+        let late = try offer("b")
         #expect(try apply(.offer(session)) == .done && apply(.offer(session)) == .done && apply(.offer(late)) == .done)
         #expect(try subjects() == [])
         #expect(try apply(.begin(session.id, role: "other", binding: "key")) == .failed(.accessChanged))
@@ -64,7 +65,8 @@ struct SignInStateTests {
     @Test("an account can end a person's sessions and choices only for its own roles")
     func endingInAccount() throws {
         let other = try #require(AccountID("210987654321"))
-        let (own, foreign) = (try begin("a"), try offer("a", in: other))
+        let own = try begin("a")
+        let foreign = try offer("a", in: other)
         try begin("b")
         #expect(try apply(.offer(foreign)) == .done && apply(.begin(foreign.id, role: "AROA", binding: "key")) == .done)
         let foreignChoice = try offer("a", in: other)
@@ -109,8 +111,11 @@ struct SignInStateTests {
             session.key = Session.LongTermKey(id: key, account: StoreFixture.account.description)
             return Principal(.session(session), in: StoreFixture.account.description, accessKeyID: id, partition: "aws")
         }
-        let (own, sibling, other) = (caller("1", openedWith: "a"), caller("2", openedWith: "a"), caller("3", openedWith: "b"))
-        let (key, store) = (SignInKey.revocation(of: own), fixture.store)
+        let own = caller("1", openedWith: "a")
+        let sibling = caller("2", openedWith: "a")
+        let other = caller("3", openedWith: "b")
+        let key = SignInKey.revocation(of: own)
+        let store = fixture.store
         #expect(try apply(.revokeConsoleSession(key, until: fixture.now.adding(days: 1))) == .done)
         #expect(try [sibling, other].map { try store.revokedConsoleSessionCount(forAccessKeyOf: $0) } == [1, 0])
         fixture.now = fixture.now.adding(days: 1)
@@ -123,7 +128,8 @@ struct SignInStateTests {
     @Test("a restored state keeps the settings, but no sessions or sealed messages")
     func restoring() throws {
         try begin("a")
-        let (seal, expiry) = (SignInSeal(store: fixture.store), fixture.now.adding(days: 1))
+        let seal = SignInSeal(store: fixture.store)
+        let expiry = fixture.now.adding(days: 1)
         let sealed = try seal.seal([1, 2], for: "code", until: expiry)
         #expect(seal.open(sealed, for: "code", at: fixture.now) == [1, 2])
         #expect(seal.open(sealed, for: "state", at: fixture.now) == nil && seal.open(sealed, for: "code", at: expiry) == nil)

@@ -74,7 +74,8 @@ class Receiver(socketserver.ThreadingTCPServer):
         self.willing.wait()
         with self.context.wrap_socket(request, server_side=True) as connection, connection.makefile("rb") as stream:
             if stream.peek(1).startswith(b"P"):
-                line, headers = stream.readline(), parse_headers(stream)
+                line = stream.readline()
+                headers = parse_headers(stream)
                 body = stream.read(int(headers["content-length"]))
                 self.refusals -= 1
                 is_accepted = self.refusals < 0 and line.startswith(b"POST /in ") and headers["authorization"] == "Bearer word"

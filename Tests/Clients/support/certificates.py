@@ -15,7 +15,8 @@ class Authority:
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        self.file, self._key = folder / "authority.pem", folder / "authority.key"
+        self.file = folder / "authority.pem"
+        self._key = folder / "authority.key"
         openssl(
             "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", 2, "-subj", "/CN=Test",
             "-keyout", self._key, "-out", self.file)

@@ -53,7 +53,9 @@ class OldSnapshot:
 
     def __init__(self, node: Node, directory: Path) -> None:
         directory.mkdir()
-        self.original, self.directory, self.file = node, directory, directory / "snapshot"
+        self.original = node
+        self.directory = directory
+        self.file = directory / "snapshot"
         operate(node, "operator", "snapshot", "save", self.file)
         self.seal_key = shutil.copy(node.data / "seal.key", directory)
         self.keys = Keys(node.data)
@@ -78,10 +80,13 @@ class OldSnapshot:
 
     def root_session(self, issued_at: float, expires_at: float, key_number: int = 1) -> dict:
         """Builds root credentials under the cluster's first session key, independently of Conclave's code."""
-        node, cluster, key_id = self.original, self.keys.cluster, "ASIA" + base64.b32encode(os.urandom(10)).decode()
+        node = self.original
+        cluster = self.keys.cluster
+        key_id = "ASIA" + base64.b32encode(os.urandom(10)).decode()
         purpose = fields(cluster, "fingerprint", FINGERPRINT, "", "", "conclave/session-token/1", BINARY.to_bytes(8, "big"))
         master = hmac.digest(self.keys.held[FINGERPRINT], b"conclave-aad-v1" + purpose + b"SessionToken", "sha256")
-        salt, nonce = os.urandom(16), os.urandom(12)
+        salt = os.urandom(16)
+        nonce = os.urandom(12)
         # The claims: the root principal, an empty name, the issue and expiry times, and seven empty fields.
         claims = prefixed(key_id, node.account) + b"\2\0" + struct.pack(">qq", int(issued_at), int(expires_at)) + bytes(7)
         sealed = AESGCM(derive(master, "session-token", salt)).encrypt(nonce, claims, prefixed("conclave/v1/session-token", cluster, node.region))

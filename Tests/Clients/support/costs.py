@@ -26,7 +26,8 @@ HOLD_SECONDS = 0.075 * (30 if "debug" in Path(executable()).parts else 1)
 CALL_BYTES = 100 * MIB
 # The calibration workload: this many TLS handshakes take an event loop this long on the machine that HOLD_SECONDS is
 # set for.
-HANDSHAKES, CALIBRATION_SECONDS = 20, 0.07
+HANDSHAKES = 20
+CALIBRATION_SECONDS = 0.07
 # A slower machine gets more time, up to this factor. Beyond that, the calibration workload itself may have regressed.
 SLOWNESS_MAX = 2.5
 
@@ -83,7 +84,9 @@ class Meter:
     """
 
     def __init__(self, node: Node) -> None:
-        self.node, self._secret, self._value = node, new_name(), new_value()
+        self.node = node
+        self._secret = new_name()
+        self._value = new_value()
         node.client().create_secret(Name=self._secret, SecretString=self._value)
         threads = Path(f"/proc/{node.pid}/task").iterdir()
         self._loops = [thread / "schedstat" for thread in threads if (thread / "comm").read_text().startswith("NIO-ELT")]
@@ -96,7 +99,8 @@ class Meter:
         """Times TLS handshakes. They are mostly OpenSSL's work, so node settings and Conclave's code barely affect
         their cost.
         """
-        context, before = self.node.tls_context(), self._seconds()
+        context = self.node.tls_context()
+        before = self._seconds()
         for _ in range(HANDSHAKES):
             self.node.connect(context=context).close()
         return max(now - then for now, then in zip(self._seconds(), before))
@@ -106,14 +110,18 @@ class Meter:
         with self.node.connect(timeout=120) as connection:
             # This exchange consumes the remaining TLS messages, so that a readable socket means the answer has arrived.
             connection.exchange(self.node.sign("GetRandomPassword", {}).render())
-            seconds, memory = self._seconds(), self.node.memory()
-            hold, grown, is_answered = 0.0, 0, False
+            seconds = self._seconds()
+            memory = self.node.memory()
+            hold = 0.0
+            grown = 0
+            is_answered = False
             while not is_answered:
                 connection.send(data[:MIB])
                 data = data[MIB:]
                 is_answered = not data and bool(select.select([connection.socket], [], [], 0.002)[0])
                 assert self.node.call("GetSecretValue", {"SecretId": self._secret}).json["SecretString"] == self._value
-                before, seconds = seconds, self._seconds()
+                before = seconds
+                seconds = self._seconds()
                 hold = max(hold, *(now - then for now, then in zip(seconds, before)))
                 grown = max(grown, self.node.memory() - memory)
             return Cost(connection.read_answer(), hold, grown)

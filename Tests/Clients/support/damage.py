@@ -41,7 +41,9 @@ class Guarded:
 
 
 def fill(node: Node) -> Guarded:
-    iam, secrets, signers = node.client(service="iam"), node.client(), {}
+    iam = node.client(service="iam")
+    secrets = node.client()
+    signers = {}
     allow = document("secretsmanager:*", Resource="*")
     deny = document("secretsmanager:GetSecretValue", Resource="*").replace("Allow", "Deny")
     for user in (*DENIED, "reader"):

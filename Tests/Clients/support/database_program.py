@@ -9,7 +9,9 @@ from typing import Any
 from support.databases import Database, Login
 from support.node import MARKER, executable, new_value
 
-SET, SET_ALREADY, WORKS = "The new password is set.", "The new password is set already.", "The new password works."
+SET = "The new password is set."
+SET_ALREADY = "The new password is set already."
+WORKS = "The new password works."
 CHECKED = "Network: the server answers."
 
 

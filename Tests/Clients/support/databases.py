@@ -57,7 +57,9 @@ class Database(ABC):
     stop_signal: int
 
     def __init__(self, folder: Path) -> None:
-        self.folder, self.data, self.log = folder, folder / "data", folder / "log"
+        self.folder = folder
+        self.data = folder / "data"
+        self.log = folder / "log"
         (self.port,) = free_ports(1)
         self.authority = Authority(folder)
         self.certificate, self.key = self.authority.issue()
@@ -154,7 +156,9 @@ class Database(ABC):
 
 
 class PostgreSQL(Database):
-    engine, kind, stop_signal = "postgres", "postgresql", signal.SIGINT
+    engine = "postgres"
+    kind = "postgresql"
+    stop_signal = signal.SIGINT
     name = _own_database = "postgres"
 
     def program(self, name: str) -> str:
@@ -192,7 +196,9 @@ class PostgreSQL(Database):
 
 
 class MariaDB(Database):
-    engine, kind, stop_signal = "mariadb", "mysql", signal.SIGTERM
+    engine = "mariadb"
+    kind = "mysql"
+    stop_signal = signal.SIGTERM
     name = engine
 
     def set_up(self) -> None:

@@ -50,7 +50,9 @@ class Account:
     """Clients for an account's root user in one region."""
 
     def __init__(self, node: Node, number: str, credentials: dict) -> None:
-        self.node, self.number, self.credentials = node, number, credentials
+        self.node = node
+        self.number = number
+        self.credentials = credentials
         services = ("secretsmanager", "kms", "iam", "ssm")
         self.sm, self.kms, self.iam, self.ssm = (as_somebody(node, credentials, service) for service in services)
 
@@ -151,7 +153,8 @@ class Scenario:
 
     def set_own_policy(self, *statements: dict) -> None:
         """Sets the caller's inline policy: full access plus `statements`."""
-        iam, members = self.account.iam, {"PolicyName": "own", "PolicyDocument": policy(EVERYTHING, *statements)}
+        iam = self.account.iam
+        members = {"PolicyName": "own", "PolicyDocument": policy(EVERYTHING, *statements)}
         iam.put_role_policy(RoleName=self.caller, **members) if self.is_role else iam.put_user_policy(UserName=self.caller, **members)
 
     def new_user(self) -> None:
@@ -177,7 +180,8 @@ class Scenario:
         """A parameter with the secret's key and tags, alone in its path. The first of its two versions has the label
         `old`.
         """
-        ssm, name = self.owner.ssm, f"/{self.name}/one"
+        ssm = self.owner.ssm
+        name = f"/{self.name}/one"
         ssm.put_parameter(Name=name, Value=new_value(), Type="SecureString", KeyId=self.key, Tags=TAGS)
         ssm.label_parameter_version(Name=name, Labels=["old"])
         ssm.put_parameter(Name=name, Value=new_value(), Overwrite=True)
@@ -210,7 +214,8 @@ class Scenario:
             return "ok" if has_value == self.row.returns_value else "a value where none belongs, or none where one does"
         assert not has_value
         error = errors[0] if answer.status == 200 else answer.json
-        code, message = error.get("ErrorCode") or error["__type"], error.get("Message") or error.get("message") or ""
+        code = error.get("ErrorCode") or error["__type"]
+        message = error.get("Message") or error.get("message") or ""
         # Parameter Store does not pass on the reason why Secrets Manager refused.
         return "denied" if code == "AccessDeniedException" or "AWS dependency service" in message else f"{code}: {message}"
 
@@ -229,7 +234,8 @@ def in_console(scene: Scenario) -> None:
 
 def in_role(scene: Scenario) -> None:
     scene.new_user()
-    user, scene.caller = scene.credentials, new_name("role")
+    user = scene.credentials
+    scene.caller = new_name("role")
     scene.new_role({"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": scene.caller_arn}})
     form = {"Action": "AssumeRole", "RoleArn": scene.caller_arn, "RoleSessionName": "session"}
     scene.assume = lambda document: session(scene.node, user, urlencode({**form, "Policy": document}))
@@ -249,10 +255,13 @@ def in_rotation_step(scene: Scenario) -> None:
 
 
 def at_region_replica(scene: Scenario) -> None:
-    home, away = scene.world.home, scene.world.away
+    home = scene.world.home
+    away = scene.world.away
     scene.new_user()
-    scene.node, scene.key_owner = away.node, away
-    scene.key, scene.arn = scene.new_key(away), scene.arn.replace(HOME, AWAY)
+    scene.node = away.node
+    scene.key_owner = away
+    scene.key = scene.new_key(away)
+    scene.arn = scene.arn.replace(HOME, AWAY)
     home.sm.replicate_secret_to_regions(SecretId=scene.primary, AddReplicaRegions=[{"Region": AWAY, "KmsKeyId": scene.key}])
 
     def has_arrived(mark: str) -> bool:
@@ -306,7 +315,8 @@ def in_own_policy(scene: Scenario, statement: dict) -> Iterator[None]:
 
 @contextmanager
 def in_group(scene: Scenario, statement: dict) -> Iterator[None]:
-    iam, group = scene.account.iam, new_name("group")
+    iam = scene.account.iam
+    group = new_name("group")
     iam.create_group(GroupName=group)
     iam.put_group_policy(GroupName=group, PolicyName="deny", PolicyDocument=policy(statement))
     iam.add_user_to_group(GroupName=group, UserName=scene.caller)
@@ -318,7 +328,8 @@ def in_group(scene: Scenario, statement: dict) -> Iterator[None]:
 
 @contextmanager
 def in_boundary(scene: Scenario, statement: dict) -> Iterator[None]:
-    iam, kind = scene.account.iam, "role" if scene.is_role else "user"
+    iam = scene.account.iam
+    kind = "role" if scene.is_role else "user"
     who = {f"{kind.title()}Name": scene.caller}
     arn = iam.create_policy(PolicyName=new_name("boundary"), PolicyDocument=policy(EVERYTHING, statement))["Policy"]["Arn"]
     getattr(iam, f"put_{kind}_permissions_boundary")(PermissionsBoundary=arn, **who)
@@ -330,7 +341,8 @@ def in_boundary(scene: Scenario, statement: dict) -> Iterator[None]:
 @contextmanager
 def in_session_policy(scene: Scenario, statement: dict) -> Iterator[None]:
     assert scene.assume
-    before, scene.credentials = scene.credentials, scene.assume(policy(EVERYTHING, statement))
+    before = scene.credentials
+    scene.credentials = scene.assume(policy(EVERYTHING, statement))
     yield
     scene.credentials = before
 
@@ -363,7 +375,8 @@ def denials(scene: Scenario) -> Iterator[tuple[Callable[[Scenario, dict], Abstra
         resource = scene.key if is_key_action else scene.notes["new arn"] if row.is_new else scene.arn[:-6] + "??????"
         tags = [{"aws:ResourceTag/team": "blue"}, {"aws:ResourceTag/env": "prod"}]
         if row.of_parameter and not row.is_new:
-            resource, tags = f"arn:aws:ssm:*:*:parameter{scene.parameter}", [*tags, {"ssm:resourceTag/team": "blue"}]
+            resource = f"arn:aws:ssm:*:*:parameter{scene.parameter}"
+            tags = [*tags, {"ssm:resourceTag/team": "blue"}]
         yield in_own_policy, deny(action, Resource=resource)
         for tag in [] if row.of_parameter and row.is_new else tags:
             yield in_own_policy, deny(action, Condition={"StringEquals": tag})

@@ -15,7 +15,8 @@ from support.waiting import wait_for
 WATCHED = ("--ops-listen", "127.0.0.1:0")
 # Every finding must appear, and clear, within this time.
 SECONDS = 30
-BEGINS, ENDS = "a finding begins", "a finding ends"
+BEGINS = "a finding begins"
+ENDS = "a finding ends"
 
 
 def status(node: Node) -> dict:
@@ -58,7 +59,8 @@ def wait_for_finding(node: Node, code: str, subject: str | None = None, *, seen_
     One of `seen_by` (by default `node`) must also have the finding in its metric and its log. With `confidential`, the
     log must have a count instead of the subject.
     """
-    deadline, name = time.monotonic() + SECONDS, f"{code} ({subject})" if subject else code
+    deadline = time.monotonic() + SECONDS
+    name = f"{code} ({subject})" if subject else code
 
     def is_reported() -> bool:
         return any(_is_open_in_log(witness, code, None if confidential else subject) and counted(witness, code) for witness in seen_by or [node])
@@ -76,7 +78,8 @@ def wait_for_no_finding(node: Node, code: str, subject: str | None = None, *, se
 
     The node that logs the end must not have restarted since the finding began.
     """
-    deadline, name = time.monotonic() + SECONDS, f"{code} ({subject})" if subject else code
+    deadline = time.monotonic() + SECONDS
+    name = f"{code} ({subject})" if subject else code
     witnesses = seen_by or [node]
 
     def has_ended(witness: Node) -> bool:

@@ -30,7 +30,8 @@ def zipped(files: dict[str, str | bytes]) -> bytes:
 
 
 def make_role(node: Any, actions: Any = "secretsmanager:*", resources: Any = "*") -> str:
-    iam, name = node.client(service="iam"), new_name("role")
+    iam = node.client(service="iam")
+    name = new_name("role")
     arn: str = iam.create_role(RoleName=name, AssumeRolePolicyDocument=policy(TRUST))["Role"]["Arn"]
     iam.put_role_policy(RoleName=name, PolicyName="work", PolicyDocument=policy({"Effect": "Allow", "Action": actions, "Resource": resources}))
     return arn
@@ -50,7 +51,8 @@ def register(node: Any, handler: str = "conclave.generated", *, code: bytes | No
 
 def user_clients(node: Any, *actions: str) -> Any:
     """Creates a user who is allowed `actions`. Returns a function that creates the user's client for a service."""
-    iam, name = node.client(service="iam"), new_name("user")
+    iam = node.client(service="iam")
+    name = new_name("user")
     iam.create_user(UserName=name)
     iam.put_user_policy(UserName=name, PolicyName="work", PolicyDocument=policy({"Effect": "Allow", "Action": actions, "Resource": "*"}))
     key = iam.create_access_key(UserName=name)["AccessKey"]
@@ -106,7 +108,8 @@ class Turn:
 
     def work(self, value: str) -> Turn:
         """Makes the change to the secret that a rotation function makes in this step."""
-        secret, token = self.event["SecretId"], self.event["ClientRequestToken"]
+        secret = self.event["SecretId"]
+        token = self.event["ClientRequestToken"]
         if self.event["Step"] == "createSecret":
             self.client().put_secret_value(
                 SecretId=secret, ClientRequestToken=token, SecretString=value, VersionStages=["AWSPENDING"],

@@ -38,7 +38,8 @@ def fill(node: Node, folder: Path) -> dict:
 
     Returns the access key of a user with full access to secrets.
     """
-    iam, secrets = node.client(service="iam"), node.client()
+    iam = node.client(service="iam")
+    secrets = node.client()
 
     def command(*arguments: object) -> dict:
         output = subprocess.run(

@@ -18,7 +18,9 @@ class IdentityProvider:
     """Issues tokens like those of a Kubernetes pod, unless other claims are given."""
 
     def __init__(self, folder: Path, host: str) -> None:
-        self.host, self.url, self.key_id = host, f"https://{host}", f"key-of-{host}"
+        self.host = host
+        self.url = f"https://{host}"
+        self.key_id = f"key-of-{host}"
         self._key = folder / f"{host}.key"
         openssl("genrsa", "-out", self._key, 2048)
         modulus = subprocess.run(["openssl", "rsa", "-in", str(self._key), "-noout", "-modulus"], check=True, capture_output=True, text=True).stdout

@@ -67,7 +67,8 @@ class Keys:
         file = io.BytesIO((data / "keyring").read_bytes())
         file.readline()
         cluster, _, root_id, sealed = (file.read(int.from_bytes(file.read(4), "big")) for _ in range(4))
-        self.cluster, wrapped = cluster.decode(), file.read()
+        self.cluster = cluster.decode()
+        wrapped = file.read()
         root = f"root/{root_id.decode()}"
         self.held = {root: self._root(sealed, fields(cluster, root_id))}
         for name in dict.fromkeys(re.findall(r"\0\0\0.((?:domain|aws|kek)/[a-z/]*\d+)\0", wrapped.decode("latin-1"), re.S)):
@@ -76,7 +77,8 @@ class Keys:
 
     def _root(self, sealed: bytes, context: bytes) -> bytes:
         seal = (self._data / "seal.key").read_bytes()
-        pair, keys = X25519PrivateKey.from_private_bytes(derive(seal, "seal-pair", b"")), [seal]
+        pair = X25519PrivateKey.from_private_bytes(derive(seal, "seal-pair", b""))
+        keys = [seal]
         for sender in re.findall(b"(.{32})" + re.escape(header("seal/file")), sealed, re.S):
             shared = pair.exchange(X25519PublicKey.from_public_bytes(sender))
             keys.append(HKDF(SHA256(), 32, sender + pair.public_key().public_bytes_raw(), b"conclave/v1/seal-recipient").derive(shared))
@@ -122,7 +124,8 @@ class Keys:
 
 
 def inner_state(key: bytes) -> bytes:
-    library, state = ctypes.CDLL(ctypes.util.find_library("crypto")), ctypes.create_string_buffer(256)
+    library = ctypes.CDLL(ctypes.util.find_library("crypto"))
+    state = ctypes.create_string_buffer(256)
     library.SHA256_Init(state)
     library.SHA256_Update(state, bytes(byte ^ 0x36 for byte in key.ljust(64, b"\0")), ctypes.c_size_t(64))
     return state.raw[:32]

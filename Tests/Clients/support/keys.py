@@ -50,14 +50,17 @@ def outcome(call: Any, **members: Any) -> str:
 
 class Identity:
     def __init__(self, node: Node, arn: str, credentials: dict) -> None:
-        self.arn, self.credentials = arn, credentials
-        self.kms, self.sm = as_somebody(node, credentials, "kms"), as_somebody(node, credentials)
+        self.arn = arn
+        self.credentials = credentials
+        self.kms = as_somebody(node, credentials, "kms")
+        self.sm = as_somebody(node, credentials)
 
 
 def user(node: Node, *actions: str, of: Identity | None = None) -> Identity:
     """Creates a user whose inline policy allows `actions`. `of` is the root of another account to create the user in.
     """
-    iam, name = as_somebody(node, of.credentials, "iam") if of else node.client(service="iam"), new_name("user")
+    iam = as_somebody(node, of.credentials, "iam") if of else node.client(service="iam")
+    name = new_name("user")
     arn = iam.create_user(UserName=name)["User"]["Arn"]
     if actions:
         iam.put_user_policy(UserName=name, PolicyName="work", PolicyDocument=policy({"Effect": "Allow", "Action": actions, "Resource": "*"}))

@@ -31,7 +31,9 @@ HELM = "kubernetes-helm=4"
 DEBIAN_PROGRAMS = ("containerd", "containernetworking-plugins")
 # The host user ID that root inside the namespaces maps to.
 ROOT_ID = 200000
-ADDRESS, PODS, SERVICES = "10.88.0.1", "10.88.0.0/24", "10.96.0.0/24"
+ADDRESS = "10.88.0.1"
+PODS = "10.88.0.0/24"
+SERVICES = "10.96.0.0/24"
 START_SECONDS = 240
 SYSTEM_PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
 
@@ -46,7 +48,8 @@ class Kubernetes:
     def __init__(self, folder: Path, programs: Path, helm: Path) -> None:
         """`folder` must be accessible to every user. It receives the logs of all components."""
         self.folder = folder
-        self._programs, self._helm = programs, helm
+        self._programs = programs
+        self._helm = helm
         self._processes: dict[str, subprocess.Popen] = {}
         self._init = 0
         self._volumes = 0
@@ -147,7 +150,8 @@ class Kubernetes:
 
     def _make_credentials(self) -> None:
         """Creates one token with full access, shared by the administrator and the components."""
-        authority, token = Authority(self.folder), secrets.token_hex(16)
+        authority = Authority(self.folder)
+        token = secrets.token_hex(16)
         authority.issue(hosts=f"IP:{ADDRESS},DNS:kubernetes.default.svc")
         openssl("genrsa", "-out", self.folder / "accounts.key", 2048)
         self._write("tokens.csv", f"{token},admin,admin,system:masters\n")

@@ -26,7 +26,9 @@ class Laptop:
     """No environment variable points at the cluster. Every profile that signs in has a loopback endpoint."""
 
     def __init__(self, home: Path, node: Node, browser: Browser) -> None:
-        self.home, self.node, self.browser = home, node, browser
+        self.home = home
+        self.node = node
+        self.browser = browser
         self.config = home / ".aws" / "config"
         self.environment = plain_environment(HOME=str(home), AWS_EC2_METADATA_DISABLED="true", AWS_PAGER="", BROWSER="true")
 

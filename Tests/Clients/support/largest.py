@@ -80,8 +80,11 @@ class Largest:
     """Builds the input of one call. The resources that it refers to are created on first use."""
 
     def __init__(self, node: Node, service: str, operation: str) -> None:
-        self.node, self.service, self.operation = node, service, operation
-        self.iam, self.kms = node.client(service="iam"), node.client(service="kms")
+        self.node = node
+        self.service = service
+        self.operation = operation
+        self.iam = node.client(service="iam")
+        self.kms = node.client(service="kms")
 
     @property
     def members(self) -> dict:
@@ -274,7 +277,8 @@ class Largest:
         return self.node.client().create_secret(Name=new_name(), SecretString="\x01" * byte_count, Description=text(2_048), Tags=tags)["Name"]
 
     def _new_parameter(self, path: str = "", versions: int = 1) -> str:
-        ssm, name = self.node.client(service="ssm"), f"{path}/{new_name('')}".ljust(950, "a")
+        ssm = self.node.client(service="ssm")
+        name = f"{path}/{new_name('')}".ljust(950, "a")
         members = {"Name": name, "Value": "\x01" * 8_192, "Type": "SecureString", "KeyId": self.key, "Tier": "Advanced", "Description": text(1_024)}
         ssm.put_parameter(**members, Tags=[] if self.operation == "AddTagsToResource" else parameter_tags())
         for _ in range(versions - 1):

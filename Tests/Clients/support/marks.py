@@ -17,7 +17,8 @@ def sample(cases, traits):
     """Samples a matrix of `pytest.param`s with a fixed seed. The default run keeps enough cases to have every trait once; the rest are LONG.
 
     `traits` takes the values of a case, and returns a set."""
-    kept, covered = set(), set()
+    kept = set()
+    covered = set()
     for index in random.Random(1).sample(range(len(cases)), len(cases)):
         if new := traits(*cases[index].values) - covered:
             kept.add(index)

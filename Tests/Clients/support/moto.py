@@ -16,7 +16,8 @@ from support.waiting import wait_for
 @contextmanager
 def moto_server(folder: Path) -> Iterator[tuple[str, str]]:
     """Starts the server. Yields its endpoint and the path of its CA certificate."""
-    authority, log = Authority(folder), folder / "moto.log"
+    authority = Authority(folder)
+    log = folder / "moto.log"
     certificate, key = authority.issue()
     command = [sys.executable, "-m", "moto.server", "-H", "127.0.0.1", "-p", "0", "-c", str(certificate), "-k", str(key)]
     with open(log, "w") as output, subprocess.Popen(command, env=plain_environment(), stdout=output, stderr=output) as server:

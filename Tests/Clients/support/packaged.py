@@ -74,7 +74,9 @@ class Site:
 
 class Machine:
     def __init__(self, site: Site, number: int, root: Path) -> None:
-        self.site, self.number, self.root = site, number, root
+        self.site = site
+        self.number = number
+        self.root = root
         self.address = f"{site.network}.{number}"
         self.home = root / "home"
         self.terminal = Terminal(self.home, NO_PROXY="*")

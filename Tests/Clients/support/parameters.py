@@ -78,7 +78,8 @@ class User:
     """A new IAM user with these statements as its inline policy."""
 
     def __init__(self, node: Node, *statements: dict) -> None:
-        iam, name = node.client(service="iam"), new_name("user")
+        iam = node.client(service="iam")
+        name = new_name("user")
         self.arn = iam.create_user(UserName=name)["User"]["Arn"]
         iam.put_user_policy(UserName=name, PolicyName="work", PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": statements}))
         key = iam.create_access_key(UserName=name)["AccessKey"]

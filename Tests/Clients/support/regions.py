@@ -14,7 +14,9 @@ from support.node import Node, new_name
 from support.operator import conclave
 from support.waiting import wait_for
 
-HOME, AWAY, THIRD = "us-east-1", "eu-west-1", "ap-south-1"
+HOME = "us-east-1"
+AWAY = "eu-west-1"
+THIRD = "ap-south-1"
 # A change normally arrives well within a second, but after a broken link it waits for the next retry.
 ARRIVES_SECONDS = 30
 
@@ -67,7 +69,8 @@ class Regions:
     def restore(self, node: Node, snapshot: Path) -> None:
         """Replaces the node with one restored from the snapshot, at the same addresses."""
         node.kill()
-        key, node.data = node.data / "seal.key", node.directory / new_name("data-")
+        key = node.data / "seal.key"
+        node.data = node.directory / new_name("data-")
         done = conclave("operator", "snapshot", "restore", snapshot, "--data-dir", node.data, "--seal-key-file", key)
         assert done.returncode == 0, done.stderr
         shutil.copy(key, node.data)

@@ -116,7 +116,8 @@ def run_workload(client: Any, is_enough: Callable[[], bool]) -> None:
 
 def rotate(node: Node) -> dict:
     """Creates a secret and rotates it once with a function."""
-    client, function = node.client(), functions.register(node)
+    client = node.client()
+    function = functions.register(node)
     client.create_secret(Name="rotated", SecretString="before")
     client.rotate_secret(SecretId="rotated", RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30})
     for _ in functions.STEPS:
@@ -153,7 +154,8 @@ def make_fixture(executable: str, file: Path) -> None:
         node.init()
         node.start()
         try:
-            client, report = node.client(), {}
+            client = node.client()
+            report = {}
             if identities.is_known(node):
                 report["user"] = identities.fill(node, node.directory)
                 report |= rotate(node)

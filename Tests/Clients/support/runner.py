@@ -44,7 +44,8 @@ class Runner:
 
 def write_credentials(node: Any, file: Path) -> None:
     """Writes the credentials of a new user who has only a runner's permissions."""
-    iam, user = node.client(service="iam"), new_name("runner-")
+    iam = node.client(service="iam")
+    user = new_name("runner-")
     iam.create_user(UserName=user)
     for action in ACTIONS:
         iam.put_user_policy(UserName=user, PolicyName=action, PolicyDocument=document(f"conclave:{action}", Resource="*"))
@@ -108,7 +109,9 @@ class Account:
 
     def __init__(self, node: Node) -> None:
         self.node = node
-        self.secrets, self.functions, self.role = node.client(), node.client(service="lambda"), make_role(node)
+        self.secrets = node.client()
+        self.functions = node.client(service="lambda")
+        self.role = make_role(node)
 
     def function(self, handler: str, code: bytes | None = None, *, runtime: str = "provided.al2023", timeout: int = 25, **variables: str) -> str:
         return register(self.node, handler, code=code, variables=variables, Role=self.role, Runtime=runtime, Timeout=timeout)

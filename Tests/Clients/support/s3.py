@@ -44,7 +44,9 @@ class Store:
 
     def __init__(self, folder: Path, host: str = "127.0.0.1") -> None:
         folder.mkdir(parents=True, exist_ok=True)
-        self.folder, self.host, self.secret = folder, host, secrets.token_urlsafe(30)
+        self.folder = folder
+        self.host = host
+        self.secret = secrets.token_urlsafe(30)
         self.authority = Authority(folder)
         self.certificate = self.authority.issue("store", hosts=f"IP:{host}")
         self.provider = IdentityProvider(folder, "issuer.test")
@@ -252,7 +254,8 @@ class S3Proxy(ThreadingHTTPServer):
 
     def __init__(self, store: Store) -> None:
         super().__init__((store.host, 0), _ProxyHandler)
-        self.store, self.url = store, f"https://{store.host}:{self.server_address[1]}"
+        self.store = store
+        self.url = f"https://{store.host}:{self.server_address[1]}"
         self.weather: Responder = Request.forward
         self.seen: list[Request] = []
         self._context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

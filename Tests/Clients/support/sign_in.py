@@ -31,7 +31,9 @@ class Refused(Exception):
 
     def __init__(self, status: int, error: str, message: str) -> None:
         super().__init__(f"{status} {error}: {message}")
-        self.status, self.error, self.message = status, error, message
+        self.status = status
+        self.error = error
+        self.message = message
 
 
 def enable(node: Node, provider: Provider, *more: object, public_url: str | None = None) -> None:
@@ -47,7 +49,10 @@ class Page(HTMLParser):
 
     def __init__(self, url: str, status: int, headers: Any, body: str) -> None:
         super().__init__()
-        self.url, self.status, self.headers, self.body = url, status, headers, body
+        self.url = url
+        self.status = status
+        self.headers = headers
+        self.body = body
         self.location = urljoin(url, headers["Location"]) if "Location" in headers else None
         self.tags: list[tuple[str, dict]] = []
         self.text = self.heading = self.code = ""
@@ -105,7 +110,9 @@ class Browser:
     """`balancer` chooses the node for each request to the cluster. `source` is the browser's IP address."""
 
     def __init__(self, node: Node, provider: Provider, balancer: Callable[[], Node] | None = None, source: str = "127.0.0.1") -> None:
-        self.provider, self.balancer, self.source = provider, balancer, source
+        self.provider = provider
+        self.balancer = balancer
+        self.source = source
         self.cookies: dict[str, str] = {}
         self._tls = ssl.create_default_context(cafile=node.ca_file)
         self._tls.load_verify_locations(provider.ca_file)
@@ -170,8 +177,11 @@ class Login:
     """One run of `aws login`, and the session that it gets."""
 
     def __init__(self, node: Node, client: str = SAME_DEVICE, public_url: str | None = None) -> None:
-        self.node, self.client_id = node, client
-        self.key, self.verifier, self.state = SigningKey(), secrets.token_urlsafe(48), str(uuid.uuid4())
+        self.node = node
+        self.client_id = client
+        self.key = SigningKey()
+        self.verifier = secrets.token_urlsafe(48)
+        self.state = str(uuid.uuid4())
         # Nothing listens at the same-device URI: the test takes the code from the redirect.
         self.redirect_uri = {
             SAME_DEVICE: "http://127.0.0.1:49152/oauth/callback", CROSS_DEVICE: f"{node.endpoint}/v1/sessions/confirmation",

@@ -131,7 +131,8 @@ def create_role(node: Node, provider: ScriptedProvider, *statements: dict) -> st
     """Creates a role with full access and returns its ARN. Its trust policy admits the provider's users and includes
     `statements`.
     """
-    iam, name = node.client(service="iam"), new_name("role-")
+    iam = node.client(service="iam")
+    name = new_name("role-")
     allow = trust_statement(provider, {"Bool": {"conclave:SignIn": "true"}, "StringLike": {f"{provider.host}:sub": "sub-*"}})
     arn = iam.create_role(RoleName=name, AssumeRolePolicyDocument=policy(allow, *statements))["Role"]["Arn"]
     iam.put_role_policy(RoleName=name, PolicyName="all", PolicyDocument=policy({"Effect": "Allow", "Action": "*", "Resource": "*"}))

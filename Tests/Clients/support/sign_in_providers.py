@@ -84,7 +84,8 @@ class Provider(ThreadingHTTPServer):
         self._tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self._tls.load_cert_chain(*authority.issue())
         self.host = f"127.0.0.1:{self.server_port}"
-        self.url, self.ca_file = f"https://{self.host}", authority.file
+        self.url = f"https://{self.host}"
+        self.ca_file = authority.file
         # Includes characters that must be escaped in a form.
         self.client_secret = secrets.token_urlsafe(24) + "+/:%"
         self.secret_file = folder / "client-secret"
@@ -177,13 +178,15 @@ class ScriptedProvider(Provider):
         self.people[sub] = claims
 
     def id_token(self, sub: str, **more: Any) -> str:
-        now, key = int(time.time()), self.signer or self.key
+        now = int(time.time())
+        key = self.signer or self.key
         claims = {"iss": self.url, "aud": self.client_id, "sub": sub, "iat": now, "exp": now + 3600, **self.people.get(sub, {}), **more}
         return key.sign({"kid": key.id}, _overridden(claims, self.claims))
 
     def answer(self, method: str, target: str, headers: Any, body: bytes) -> Reply:
         url = urlsplit(target)
-        query, form = dict(parse_qsl(url.query)), dict(parse_qsl(body.decode()))
+        query = dict(parse_qsl(url.query))
+        form = dict(parse_qsl(body.decode()))
         if url.path in self.faults:
             return self.faults[url.path]()
         if url.path == "/.well-known/openid-configuration":
@@ -219,16 +222,19 @@ class ScriptedProvider(Provider):
         methods = self.discovery.get("token_endpoint_auth_methods_supported") or ["client_secret_basic"]
         if authorization:
             text = base64.b64decode(authorization.removeprefix("Basic ")).decode()
-            method, client = "client_secret_basic", tuple(map(unquote, text.split(":")) if self.decodes_basic else text.split(":", 1))
+            method = "client_secret_basic"
+            client = tuple(map(unquote, text.split(":")) if self.decodes_basic else text.split(":", 1))
         else:
-            method, client = "client_secret_post" if "client_secret" in form else "none", (form.get("client_id"), form.get("client_secret"))
+            method = "client_secret_post" if "client_secret" in form else "none"
+            client = (form.get("client_id"), form.get("client_secret"))
         is_accepted = method in methods and self.registered_method in (None, method)
         if not is_accepted or client != (self.client_id, None if method == "none" else self.client_secret):
             return json_reply({"error": "invalid_client"}, 401)
         grant = self._codes.pop(form["code"], None)
         if not grant or (form["redirect_uri"], challenge_of(form["code_verifier"])) != (grant["redirect_uri"], grant["code_challenge"]):
             return json_reply({"error": "invalid_grant"}, 400)
-        access, token = self._new_token(), self.id_token(grant["sub"], nonce=grant["nonce"])
+        access = self._new_token()
+        token = self.id_token(grant["sub"], nonce=grant["nonce"])
         self._access[f"Bearer {access}"] = grant["sub"]
         self.issued.append(token)
         return json_reply({"access_token": access, "token_type": "Bearer", "id_token": token})

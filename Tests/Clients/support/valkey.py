@@ -33,7 +33,8 @@ def read_reply(stream: IO[bytes]) -> Any:
     line = stream.readline().decode()
     if not line:
         raise ConnectionResetError
-    kind, rest = line[0], line[1:-2]
+    kind = line[0]
+    rest = line[1:-2]
     if kind == "-":
         raise Refusal(rest)
     if kind == "$" and rest != "-1":
@@ -45,13 +46,16 @@ class Servers:
     """Starts servers of one engine, all with the same administrator and certificate."""
 
     def __init__(self, engine: str, folder: Path, authority: Authority) -> None:
-        self.engine, self.folder, self.authority = engine, folder, authority
+        self.engine = engine
+        self.folder = folder
+        self.authority = authority
         # Debian's redis-server is a link to this program, but comes in a package that starts a service.
         program = system_program("redis-check-rdb", "redis-tools") if engine == "redis" else conda("valkey-server=9.1") / "bin" / "valkey-server"
         self.program = folder / f"{engine}-server"
         self.program.symlink_to(program)
         self.certificate, self.key = authority.issue(engine)
-        self.root, self.keeper = new_value(), new_value()
+        self.root = new_value()
+        self.keeper = new_value()
         self.started: list[Server] = []
 
     def start(self, *settings: str, tls: bool = True, aclfile: bool = True, is_sentinel: bool = False) -> Server:
@@ -68,7 +72,9 @@ class Server:
     """A server with two users: `root` for the test itself, and `keeper` as the administrator for rotation."""
 
     def __init__(self, servers: Servers, settings: tuple[str, ...], tls: bool, aclfile: bool, is_sentinel: bool) -> None:
-        self.servers, self.tls, self.options = servers, tls, ["--sentinel"] if is_sentinel else []
+        self.servers = servers
+        self.tls = tls
+        self.options = ["--sentinel"] if is_sentinel else []
         self.port, self.bus = free_ports(2)
         self.address = f"127.0.0.1:{self.port}"
         self.folder = servers.folder / secrets.token_hex(4)

@@ -104,7 +104,8 @@ class Import:
         variables = {**node.client_environment(), "VAULT_TOKEN": TOKEN, **{name: str(value) for name, value in environment.items()}}
         done = conclave("import", "vault", "--mount", "kv", "--prefix", prefix, "--format", "json", *options, **variables)
         assert MARKER not in done.stdout + done.stderr
-        self.status, self.said = done.returncode, done.stderr
+        self.status = done.returncode
+        self.said = done.stderr
         self.secrets = {
             entry["name"].removeprefix(prefix): f"{entry['result']} {entry.get('reason', '')}".strip()
             for entry in (json.loads(done.stdout)["secrets"] if done.stdout else [])}

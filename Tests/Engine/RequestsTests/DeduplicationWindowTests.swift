@@ -45,7 +45,8 @@ struct DeduplicationWindowTests {
         var bases: [UInt64] = []
         var remembered: [(index: UInt64, id: Int)] = []
         var executed: Set<Int> = []
-        var (repeated, expired) = (0, 0)
+        var repeated = 0
+        var expired = 0
         for index in 1...2_000 as ClosedRange<UInt64> {
             let isNew = bases.isEmpty || random.next() % 3 == 0
             if isNew { bases.append(max(1, index - min(index, 1 + random.next() % 12))) }

@@ -141,8 +141,10 @@ struct AccessRaceTests {
         let user = try await service.makeUser("u", policy: Document.everything)
         _ = try await service.call("GetSecretValue", ["SecretId": "s"], as: user)
         let (revocation, _) = try service.identityChange { try $0.deleteInlinePolicy("p", on: .user("u")) }
-        let (first, second) = (try put("older", in: service), try put("new", in: service))
-        let (entry, middle) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
+        let first = try put("older", in: service)
+        let second = try put("new", in: service)
+        let entry = DispatchSemaphore(value: 0)
+        let middle = DispatchSemaphore(value: 0)
         // Blocks the applier so that the three changes form one batch, which pauses after the first change is applied
         // but not yet visible.
         await withCheckedContinuation { entered in
@@ -179,7 +181,10 @@ struct AccessRaceTests {
         let changes = [try service.identityChange { try $0.deleteInlinePolicy("p", on: .user("u")) }.0, try put("new", in: service)]
         let keys = AccessKeyDirectory(service.services, logger: service.services.state.logger)
         let principal = try #require(keys.find(user.accessKeyID)?.principal)
-        let (log, eventLoop, services, now) = (service.log, service.eventLoop, service.services, service.now)
+        let log = service.log
+        let eventLoop = service.eventLoop
+        let services = service.services
+        let now = service.now
         let verifier = RequestVerifier(region: services.scope.region, service: "secretsmanager") { _, _ in nil }
         let endpoint = Endpoint(.secretsManager, GetSecretValue.self, verifier, RequestCounts())
         let runs = Atomic(0)
@@ -227,7 +232,8 @@ struct AccessRaceTests {
         let service = try TestService()
         try await service.create("s")
         let request = #"{"SecretId":"s"}"#
-        let (user, reader) = (try await service.makeUser("u"), try await service.makeUser("r", policy: Document.everything))
+        let user = try await service.makeUser("u")
+        let reader = try await service.makeUser("r", policy: Document.everything)
         try await service.ok("GetSecretValue", ["SecretId": "s"])
         for _ in 0..<2 { #expect(try await service.call("GetSecretValue", json: request, as: reader).status == 200) }
         for _ in 0..<3 {

@@ -71,7 +71,8 @@ struct AdmissionTests {
     }
 
     @Test func `throttling is reported after ten seconds, and cleared by a pause`() {
-        let (callers, root) = (ThrottledCallers(), Principal(rootOf: "123456789012", accessKeyID: "A"))
+        let callers = ThrottledCallers()
+        let root = Principal(rootOf: "123456789012", accessKeyID: "A")
         for second in [0, 6] { callers.record(root, action: "a", partition: "aws", at: now + .seconds(second)) }
         #expect(callers.persistentlyThrottled(at: now + .seconds(11)).isEmpty)
         callers.record(root, action: "b", partition: "aws", at: now + .seconds(12))

@@ -24,7 +24,8 @@ struct LastUseRecorderTests {
 
     @Test func `uses are flushed once a minute, and at most once an hour per key`() async throws {
         let service = try TestService()
-        let (ann, bob) = (try await service.makeUser("ann"), try await service.makeUser("bob"))
+        let ann = try await service.makeUser("ann")
+        let bob = try await service.makeUser("bob")
         // A refused call also counts as a use.
         #expect(try await service.call("ListSecrets", json: "{}", as: ann).status == 400)
         service.services.everySecond()

@@ -93,7 +93,8 @@ struct RequestPathTests {
         let service = try TestService()
         try await service.create("s", "value")
         let allowed = #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"secretsmanager:GetSecretValue","Resource":"*"}}"#
-        let (reader, unauthorized) = (try await service.makeUser("reader", policy: allowed), try await service.makeUser("stranger"))
+        let reader = try await service.makeUser("reader", policy: allowed)
+        let unauthorized = try await service.makeUser("stranger")
         let request = #"{"SecretId":"s"}"#
         try await service.ok("GetSecretValue", ["SecretId": "s"])
         for _ in 0..<3 {

@@ -41,7 +41,9 @@ struct WriteBatcherTests {
         let log = BatchRecordingLog()
         let service = try TestService { _ in log }
         let accounts = try (0..<count).map { try #require(AccountID("\(100_000_000_000 + $0)")) }
-        let (cluster, now, eventLoop) = (service.services.state, service.now, service.eventLoop)
+        let cluster = service.services.state
+        let now = service.now
+        let eventLoop = service.eventLoop
         let replies = try await eventLoop.submit { accounts.map { cluster.account($0, at: now, on: eventLoop).propose(.createAccount) } }.get()
         for (number, reply) in replies.enumerated() {
             guard case .later(let answer) = reply else {

@@ -49,7 +49,8 @@ struct FormatTests {
     @Test func `the node identity file has a fixed encoding`() throws {
         let directory = try TemporaryDirectory()
         let cluster = try TestCluster()
-        let (identity, keyring) = (cluster.first, cluster.keyring)
+        let identity = cluster.first
+        let keyring = cluster.keyring
         try identity.write(to: directory.path + "/identity", keyring: keyring)
         let key = identity.privateKeyPEM
         let sealed = try keyring.sealRecord(key.bytes, table: "identity", key: "node/1".utf8.span.bytes, revision: 1, term: keyring.currentTerm)

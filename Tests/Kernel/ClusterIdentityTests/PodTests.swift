@@ -124,7 +124,8 @@ struct PodTests {
 
     @Test("an altered token is refused")
     func alteredToken() async throws {
-        let (wanted, own) = (Self.text("conclave-2").split(separator: "."), Self.text("conclave-1").split(separator: "."))
+        let wanted = Self.text("conclave-2").split(separator: ".")
+        let own = Self.text("conclave-1").split(separator: ".")
         let altered = [wanted[0], wanted[1], own[2]].joined(separator: ".")
         #expect(try await join(as: "conclave-2", by: SecretBytes(copying: altered.utf8.span.bytes)) == .failure(.refused(.podRefused)))
         #expect(try activeNodes == [NodeID(1)])

@@ -43,7 +43,9 @@ struct ClockTallyTests {
 
     @Test("learners have no vote, and a joint membership needs both majorities")
     func membership() {
-        let (one, two, three) = (NodeID(1), NodeID(2), NodeID(3))
+        let one = NodeID(1)
+        let two = NodeID(2)
+        let three = NodeID(3)
         var tally = ClockTally(membership: Membership(voters: [one], learners: [two, three]), offsets: [one: 0, two: day, three: day])
         #expect(tally.verdict(on: day) == .wrong)
         tally.membership = Membership(voters: [one, two, three], outgoing: [one])

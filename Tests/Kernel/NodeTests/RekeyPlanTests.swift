@@ -8,7 +8,9 @@ import Testing
 struct RekeyPlanTests {
     private func state(_ phase: Rekeying.Phase) -> Rekeying {
         var state = Rekeying()
-        (state.phase, state.since, state.newestTerm) = (phase, 70, 4)
+        state.phase = phase
+        state.since = 70
+        state.newestTerm = 4
         return state
     }
 
@@ -25,7 +27,9 @@ struct RekeyPlanTests {
 
     @Test(arguments: [Rekeying.Phase.spreading, .rewrapping, .retiring, .cutting, .forgetting])
     func aPhaseWaitsForEveryMember(phase: Rekeying.Phase) {
-        let (done, behind, silent) = (NodeID(1), NodeID(2), NodeID(3))
+        let done = NodeID(1)
+        let behind = NodeID(2)
+        let silent = NodeID(3)
         #expect(RekeyPlan.pendingNodes(in: state(phase), members: [silent, done, behind, silent], through: [done: 70, behind: 60]) == [behind, silent])
         #expect(next(phase, awaited: [silent]) == nil)
         #expect(next(phase) == .advance(from: 70, nextNode: NodeID(9)))

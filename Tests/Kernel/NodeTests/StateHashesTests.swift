@@ -23,7 +23,8 @@ struct StateHashesTests {
 
     @Test("row checksums are compared at the latest entry that both nodes have recorded")
     func checksums() {
-        let (own, peer) = (makeHashes([64: "a"]), makeHashes([64: "a"]))
+        let own = makeHashes([64: "a"])
+        let peer = makeHashes([64: "a"])
         own.add(checksum: 1, at: 70, isPeriodic: false)
         peer.add(checksum: 1, at: 71, isPeriodic: false)
         #expect(own.compare(changes: peer.all, checksums: peer.recentChecksums) == nil)

@@ -7,7 +7,8 @@ import Testing
 struct UpgradeHoldTests {
     @Test("the operator's latest setting wins, on any node and despite clock skew")
     func latestSettingWins() {
-        var (first, second) = (UpgradeHold(), UpgradeHold())
+        var first = UpgradeHold()
+        var second = UpgradeHold()
         func exchange() {
             first.merge(second)
             second.merge(first)

@@ -44,7 +44,10 @@ struct StatusTests {
     func behind(applied: UInt64, expected: ClusterStatus.Health) {
         func status(_ id: NodeID, _ role: Role, applied: UInt64) -> NodeStatus {
             var facts = NodeBoard.Facts()
-            (facts.role, facts.leader, facts.commit, facts.applied) = (role, NodeID(1), LogIndex(5_000), LogIndex(applied))
+            facts.role = role
+            facts.leader = NodeID(1)
+            facts.commit = LogIndex(5_000)
+            facts.applied = LogIndex(applied)
             return NodeStatus(facts, id: id, diskFreeByteCount: nil, isDiskLow: false, certificateNotAfter: 0, version: "1", stateHashes: [])
         }
         let view = ClusterView(own: status(NodeID(1), .leader, applied: 5_000), others: [status(NodeID(2), .follower, applied: applied)])
@@ -61,7 +64,8 @@ struct StatusTests {
         ] as [([String?], String)])
     func trails(states: [String?], end: String) {
         var rows = [row(1, "leader", leader: 1), row(2, "follower", leader: 1)]
-        (rows[0].audit, rows[1].audit) = (states[0], states[1])
+        rows[0].audit = states[0]
+        rows[1].audit = states[1]
         #expect(text(rows, .healthy, toleratedLosses: 1).hasSuffix(end))
     }
 
@@ -72,7 +76,8 @@ struct StatusTests {
         var status = ClusterStatus(
             clusterID: "c", region: "r", node: 1, leader: 1, term: 1, nodes: [node], health: .healthy, level: 0, upgradeHeld: isHeld)
         #expect(ClusterTable.text(status).plain.contains(expected))
-        (status.level, status.migrating) = (1, true)
+        status.level = 1
+        status.migrating = true
         #expect(ClusterTable.text(status).plain.contains("still being migrated"))
     }
 
@@ -110,7 +115,8 @@ struct StatusTests {
             ("node-1.example:1", "--listen 0.0.0.0:1 --api-advertise node-1.example:1"),
         ])
     func startCommand(address: String, flags: String) throws {
-        let (api, peers) = (try #require(NodeAddress(address)), try #require(NodeAddress("10.0.0.1:2")))
+        let api = try #require(NodeAddress(address))
+        let peers = try #require(NodeAddress("10.0.0.1:2"))
         let directory = DataDirectory(path: "/d")
         #expect(
             directory.startCommand(sealKeyFile: directory.sealKeyFile, api: api, peers: peers)

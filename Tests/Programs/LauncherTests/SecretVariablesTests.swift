@@ -41,7 +41,8 @@ struct SecretVariablesTests {
     }
 
     @Test func changedAddedAndRemovedVariablesAreDetected() throws {
-        var (old, new) = (SecretVariables(inherited: []), SecretVariables(inherited: []))
+        var old = SecretVariables(inherited: [])
+        var new = SecretVariables(inherited: [])
         for (name, text) in ["SAME": "1", "CHANGED": "1", "GONE": ""] { try old.set(name, to: SecretBytes(utf8: text), from: "") }
         for (name, text) in ["SAME": "1", "CHANGED": "2", "NEW": ""] { try new.set(name, to: SecretBytes(utf8: text), from: "") }
         #expect(old.names(differingIn: new) == ["CHANGED", "GONE", "NEW"])

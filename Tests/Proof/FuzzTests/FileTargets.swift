@@ -55,7 +55,8 @@ extension FuzzTarget {
     private static let chainKey = HMACKey([UInt8](repeating: 7, count: 32).span.bytes)
 
     private static var record: [UInt8] {
-        var (fields, bytes) = (AuditFields(.write, "PutSecretValue", of: "secretsmanager", ["a": "b"]), [UInt8]())
+        var fields = AuditFields(.write, "PutSecretValue", of: "secretsmanager", ["a": "b"])
+        var bytes = [UInt8]()
         fields.add(.resource, "arn:aws:secretsmanager:us-east-1:111122223333:secret:a-AbCdEf")
         for field in [AuditField.secret, .sessionStart, .role, .issuedKey, .versionWritten, .label, .denied] { fields.add(field, "1") }
         AuditRecord(fields.with(.ok), at: 1, request: AuditID(high: 1, low: 2)).write(to: &bytes)
@@ -63,7 +64,8 @@ extension FuzzTarget {
     }
 
     private static func trailFile(of records: [[UInt8]]) -> [UInt8] {
-        var (bytes, head) = (FileContent.header(after: .empty), ChainHead.empty)
+        var bytes = FileContent.header(after: .empty)
+        var head = ChainHead.empty
         for record in records { head = record.withUnsafeBytes { AuditTrail.RecordFrame.write($0, after: head, chainKey, to: &bytes) } }
         return bytes
     }

@@ -52,7 +52,8 @@ extension FuzzTarget {
     private static var regionMessages: [[UInt8]] {
         guard let account = AccountID("111122223333"), let name = SecretName("name"), let suffix = ARNSuffix("AbCdEf")
         else { preconditionFailure("these are well-formed") }
-        let (id, label) = (VersionID(String(repeating: "1", count: 32)), StagingLabel("AWSCURRENT"))
+        let id = VersionID(String(repeating: "1", count: 32))
+        let label = StagingLabel("AWSCURRENT")
         let version = SecretCopy<SecretBytes>.Version(
             id: id, kind: .binary, createdAt: Timestamp(millisecondsSince1970: 1), labels: [label], value: .random(count: 4))
         let content = SecretCopy<SecretBytes>.Content(request: 1, claim: .replace, description: "a", tags: [], policy: "{}", versions: [version])
@@ -64,7 +65,8 @@ extension FuzzTarget {
 
     static let regionFrames = FuzzTarget("region-frames", seeds: regionMessages) { input in
         var assembler = RegionFrameAssembler(byteCountMax: 1 << 20)
-        let (body, bytes) = (ByteBuffer(bytes: input), input.span.bytes)
+        let body = ByteBuffer(bytes: input)
+        let bytes = input.span.bytes
         let decoded: [Any?] = [
             try? assembler.append(ByteBuffer(bytes: input)), try? GreetingResponse(decoding: body), try? GreetingRequest(decoding: body),
             try? SessionStart(decoding: body), try? Replicas.Delivery(decoding: body), try? [DeliveryResult](decoding: body),

@@ -14,7 +14,10 @@ struct FuzzTarget: Sendable, CustomTestStringConvertible {
     /// Returns whether the parser accepted the input.
     let run: @Sendable ([UInt8]) -> Bool
 
-    init(_ name: String, seeds: [[UInt8]], _ run: @escaping @Sendable ([UInt8]) -> Bool) { (self.name, self.seeds, self.run) = (name, seeds, run) }
+    init(_ name: String, seeds: [[UInt8]], _ run: @escaping @Sendable ([UInt8]) -> Bool) { 
+    self.name = name
+    self.seeds = seeds
+    self.run = run }
 
     init(_ name: String, texts: [String], _ run: @escaping @Sendable ([UInt8]) -> Bool) { self.init(name, seeds: texts.map { Array($0.utf8) }, run) }
 
@@ -58,7 +61,8 @@ struct FuzzTests {
             }
             guard let chosen else { return }
             let words = ["fuzz", "\(folder)/\(chosen.name)"] + (environment["CONCLAVE_FUZZ_OPTIONS"] ?? "").split(separator: " ").map(String.init)
-            var (count, arguments) = (CInt(words.count), words.map { strdup($0) } + [nil])
+            var count = CInt(words.count)
+            var arguments = words.map { strdup($0) } + [nil]
             arguments.withUnsafeMutableBufferPointer { arguments in
                 var start = arguments.baseAddress
                 #expect(runDriver(&count, &start, { bytes, count in testOne(Array(UnsafeBufferPointer(start: bytes, count: count))) }) == 0)

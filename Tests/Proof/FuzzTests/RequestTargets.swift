@@ -21,7 +21,10 @@ extension FuzzTarget {
 
     /// Feeds the input to the parser `step` bytes at a time.
     private static func parse(_ input: [UInt8], step: Int) -> (progress: HTTPRequestParser.Progress, layout: RequestLayout, bytes: [UInt8]) {
-        var (parser, bytes, count, progress) = (HTTPRequestParser(), input, 0, HTTPRequestParser.Progress.incomplete)
+        var parser = HTTPRequestParser()
+        var bytes = input
+        var count = 0
+        var progress = HTTPRequestParser.Progress.incomplete
         while count < input.count, progress == .incomplete {
             count = min(count + step, input.count)
             progress = bytes.withUnsafeMutableBytes { bytes in
@@ -34,7 +37,8 @@ extension FuzzTarget {
     }
 
     static let http = FuzzTarget("http", texts: requests) { input in
-        let (whole, split) = (parse(input, step: input.count), parse(input, step: 1 + input.count % 7))
+        let whole = parse(input, step: input.count)
+        let split = parse(input, step: 1 + input.count % 7)
         precondition(whole.progress == split.progress, "the result must not depend on how the input is split")
         guard case .complete = whole.progress else { return false }
         precondition(whole.bytes[whole.layout.body] == split.bytes[split.layout.body])

@@ -31,7 +31,8 @@ extension FuzzTarget {
     ]
 
     static let policies = FuzzTarget("policies", texts: policyTexts) { input in
-        let (text, caller) = (input.text, Caller.identity(arn: "arn:aws:iam::111122223333:user/a", id: "AIDA"))
+        let text = input.text
+        let caller = Caller.identity(arn: "arn:aws:iam::111122223333:user/a", id: "AIDA")
         guard let resource = ResourceName(arn: "arn:aws:secretsmanager:us-east-1:111122223333:secret:a/*-AbCdEf") else { return false }
         let request = AccessRequest(caller: caller, action: Action("secretsmanager:GetSecretValue"), resource: resource)
         let policies = [PolicyUse.identity, .resource, .trust].compactMap { try? Policy(text, for: $0) }

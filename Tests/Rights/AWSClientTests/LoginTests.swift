@@ -41,7 +41,8 @@ struct LoginTests {
     func lateRenewal() async throws {
         let directory = FileManager.default.temporaryDirectory.path + "/login-\(UUID())"
         defer { try? FileManager.default.removeItem(atPath: directory) }
-        let (cache, key) = (LoginCache(session: "s", directory: directory + "/cache"), try ES256Key.generate())
+        let cache = LoginCache(session: "s", directory: directory + "/cache")
+        let key = try ES256Key.generate()
         try await cache.write(token(key))
         try await cache.update(token(key, id: "RENEWED"))
         try await cache.update(token(.generate(), id: "FORMER"))

@@ -79,7 +79,8 @@ struct AccessTests {
 
     @Test("a principal with a damaged policy has no permissions") func damagedDocuments() throws {
         var fixture = AccountFixture()
-        let (ann, app) = (try fixture.user("ann").identity.id, try fixture.role("app").identity.id)
+        let ann = try fixture.user("ann").identity.id
+        let app = try fixture.role("app").identity.id
         for var user in fixture.iam.users.all {
             user.inlinePolicies = [InlinePolicy(name: "x", document: PolicyDocument("{"))]
             fixture.iam.put(user)
@@ -95,7 +96,8 @@ struct AccessTests {
     }
     @Test("a user whose group is missing has no permissions, and salvage disables it") func missingGroup() throws {
         var fixture = AccountFixture()
-        let (ann, bob) = (try fixture.user("ann").identity, try fixture.user("bob").identity)
+        let ann = try fixture.user("ann").identity
+        let bob = try fixture.user("bob").identity
         var user = try #require(fixture.iam.users[id: ann.id])
         user.groups = ["AGPAGONE"]
         fixture.iam.put(user)

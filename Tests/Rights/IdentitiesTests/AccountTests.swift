@@ -72,7 +72,8 @@ struct OpenIDProviderTests {
     @Test func providerLifecycle() throws {
         var iam = Example.empty
         let url = "https://oidc.eks.eu-north-1.amazonaws.com:443/id/ABC"
-        let (first, second) = (String(repeating: "a", count: 40), String(repeating: "b", count: 40))
+        let first = String(repeating: "a", count: 40)
+        let second = String(repeating: "b", count: 40)
         let provider = try iam.createOpenIDProvider(url, clientIDs: ["sts.amazonaws.com"], thumbprints: [first], at: Example.now)
         #expect(provider.arn == Example.arn("oidc-provider/oidc.eks.eu-north-1.amazonaws.com/id/ABC"))
         #expect(provider.url == "oidc.eks.eu-north-1.amazonaws.com/id/ABC")
@@ -107,7 +108,8 @@ struct OpenIDProviderTests {
         #expect(try iam.openIDProvider(String(provider.arn.dropLast())) == provider)
         _ = try iam.createOpenIDProvider("https://b.example.com", at: 1)
         let rows = iam.takeChanges().map { row -> String in
-            let (key, content) = (String(decoding: row.key.dropFirst(), as: UTF8.self), String(decoding: row.content ?? [], as: UTF8.self))
+            let key = String(decoding: row.key.dropFirst(), as: UTF8.self)
+            let content = String(decoding: row.content ?? [], as: UTF8.self)
             return "\(key) \(content)"
         }
         #expect(

@@ -15,7 +15,8 @@ struct AttachmentTests {
 
     @Test(arguments: holders) func attachmentLifecycle(_ holder: PolicyHolder) throws {
         var fixture = try Self.makeFixture()
-        let (b, a) = (try fixture.policy("b"), try fixture.policy("a", path: "/p/"))
+        let b = try fixture.policy("b")
+        let a = try fixture.policy("a", path: "/p/")
         try fixture.iam.attachPolicy(b, to: holder)
         try fixture.iam.attachPolicy(b, to: holder)
         try fixture.iam.attachPolicy(a, to: holder)
@@ -55,7 +56,8 @@ struct AttachmentTests {
     @Test func boundaryLifecycle() throws {
         var fixture = try Self.makeFixture()
         let arn = try fixture.policy("limit")
-        let (user, role) = (try fixture.iam.user(.name("x")).identity.id, try fixture.iam.role("x").identity.id)
+        let user = try fixture.iam.user(.name("x")).identity.id
+        let role = try fixture.iam.role("x").identity.id
         try fixture.iam.setBoundary(arn, ofUser: "x")
         try fixture.iam.setBoundary(arn, ofRole: "x")
         #expect(try fixture.iam.user(.name("x")).permissionsBoundary == arn)

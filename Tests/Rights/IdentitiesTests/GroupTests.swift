@@ -28,7 +28,8 @@ struct GroupTests {
         try fixture.user("ann")
         try fixture.group("ops")
         try fixture.group("dev")
-        let (noUser, noGroup) = ("The user with name x cannot be found.", "The group with name y cannot be found.")
+        let noUser = "The user with name x cannot be found."
+        let noGroup = "The group with name y cannot be found."
         // If both are missing, the error names the user.
         #expect(throws: IdentityFailure.noSuch(noUser)) { try fixture.iam.addUser("x", toGroup: "y") }
         #expect(throws: IdentityFailure.noSuch(noUser)) { try fixture.iam.removeUser("x", fromGroup: "y") }

@@ -68,7 +68,8 @@ struct ManagedPolicyTests {
 
     @Test func sizeQuota() throws {
         var fixture = AccountFixture()
-        let (fitting, long) = (Example.document(ofCharacters: 6_144), Example.document(ofCharacters: 6_145))
+        let fitting = Example.document(ofCharacters: 6_144)
+        let long = Example.document(ofCharacters: 6_145)
         let arn = try fixture.policy("p", fitting)
         let exceeded = IdentityFailure.limit("Cannot exceed quota for PolicySize: 6144")
         #expect(throws: exceeded) { try fixture.policy("q", long) }
@@ -77,7 +78,8 @@ struct ManagedPolicyTests {
 
     @Test func listsCanBeFiltered() throws {
         var fixture = AccountFixture()
-        let (used, boundary) = (try fixture.policy("used"), try fixture.policy("limit", path: "/x/"))
+        let used = try fixture.policy("used")
+        let boundary = try fixture.policy("limit", path: "/x/")
         try fixture.policy("AdministratorAccess")
         try fixture.user("ann", boundary: boundary)
         try fixture.iam.attachPolicy(used, to: .user("ann"))

@@ -121,7 +121,8 @@ struct RoleTests {
 
     @Test func instanceProfiles() throws {
         var fixture = AccountFixture()
-        let (a, b) = (try fixture.role("a"), try fixture.role("b"))
+        let a = try fixture.role("a")
+        let b = try fixture.role("b")
         #expect(try fixture.profile("web", path: "/p/").identity.arn == Example.arn("instance-profile/p/web"))
         try fixture.iam.addRole("a", toInstanceProfile: "WEB")
         #expect(try fixture.iam.instanceProfile("web").role == a)

@@ -56,7 +56,8 @@ struct RowTests {
 
     @Test("after random changes, the rows reproduce the account and the indexes are consistent", arguments: sampled(1...8)) func randomChanges(_ seed: UInt64) throws {
         var changes = RandomChanges(seed: seed)
-        var (store, follower) = (RowStore(), Example.empty)
+        var store = RowStore()
+        var follower = Example.empty
         for step in 1...600 {
             changes.applyOne()
             try store.take(from: &changes.fixture.iam, follower: &follower)

@@ -11,8 +11,11 @@ struct SimulationTests {
         _ principal: String? = nil, documents: [String] = [], boundaries: [String] = [], actions: [String] = [read], resources: [String] = []
     ) -> Simulation {
         var simulation = Simulation()
-        (simulation.principal, simulation.documents, simulation.boundaries) = (principal, documents, boundaries)
-        (simulation.actions, simulation.resources) = (actions, resources)
+        simulation.principal = principal
+        simulation.documents = documents
+        simulation.boundaries = boundaries
+        simulation.actions = actions
+        simulation.resources = resources
         return simulation
     }
 
@@ -22,7 +25,8 @@ struct SimulationTests {
 
     @Test("a principal is simulated with its groups and boundary") func principals() throws {
         var fixture = AccountFixture()
-        let (ann, ops) = (try fixture.user("ann").identity.arn, try fixture.group("ops").arn)
+        let ann = try fixture.user("ann").identity.arn
+        let ops = try fixture.group("ops").arn
         try fixture.iam.addUser("ann", toGroup: "ops")
         #expect(try Self.firstResult(Self.makeSimulation(ann), fixture).decision == .implicitDeny)
         try fixture.iam.putInlinePolicy("read", Example.allowRead, on: .group("ops"))

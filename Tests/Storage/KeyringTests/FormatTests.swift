@@ -45,7 +45,8 @@ struct FormatTests {
     @Test func `associated data of any length is kept whole`() {
         for count in 500...700 {
             var data = AssociatedData(cluster: "c", purpose: .value, keyReference: "r")
-            let (head, text) = (data.bytes, String(repeating: "x", count: count))
+            let head = data.bytes
+            let text = String(repeating: "x", count: count)
             data.append(text)
             data.append("end")
             let length: [UInt8] = [0, 0, UInt8(count >> 8), UInt8(count & 0xFF)]

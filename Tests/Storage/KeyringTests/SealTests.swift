@@ -21,7 +21,9 @@ struct KnownAnswerTests {
 
     @Test("Shamir: section 9 of draft-mcgrew-tss-03, split and combine")
     func shamir() {
-        let (text, first, second) = (bytes("7465737400"), bytes("B9FA07E185"), bytes("F5409B4511"))
+        let text = bytes("7465737400")
+        let first = bytes("B9FA07E185")
+        let second = bytes("F5409B4511")
         #expect(reveal(Shamir.combine([(1, secret(first)), (2, secret(second))])) == text)
         let slope = zip(text, first).map { $0 ^ $1 }
         #expect(reveal(Shamir.evaluate([secret(text), secret(slope)], at: 2)) == second)
@@ -55,7 +57,8 @@ struct KnownAnswerTests {
                 + "6c65000000000000000000000000000000000000000000000000000000002c6577f317ead17622d4aa72d86f5f062bf4f9861747e4f461"
                 + "2b34989655f51d53d568ec7d90404f59bc2ac8ef60e9b4010104726f6f7400000000000000000000000000000000000000000000000000"
                 + "00000094c3764b95114b12c959670364b2c34dcf709a8dd63bf4101eadf4de3a78c8e70ee97ea821e45abf1ee5b72cf2140a9fb0")
-        let (key, root) = (SealKey(key: secret(Array(0..<32))), [UInt8](32..<64))
+        let key = SealKey(key: secret(Array(0..<32)))
+        let root = [UInt8](32..<64)
         let keys = Keyring.newKeys(clusterID: "c", root: WrappingKey(reference: "root/r", key: secret(root), cluster: "c"))
         let file = KeyringFile(clusterID: "c", sealKind: "several", rootKeyID: "r", sealedRootKey: encoded, keys: keys)
         let keyring = try Keyring.open(file.encode(), from: "test", seal: key)

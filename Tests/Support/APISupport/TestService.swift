@@ -137,7 +137,8 @@ final class TestService: Sendable {
     }
 
     func kms(_ operation: String, _ members: [String: any Sendable] = [:]) async throws -> TestAnswer {
-        let (headers, body) = ([("content-type", "application/x-amz-json-1.1"), ("x-amz-target", "TrentService.\(operation)")], jsonText(members))
+        let headers = [("content-type", "application/x-amz-json-1.1"), ("x-amz-target", "TrentService.\(operation)")]
+        let body = jsonText(members)
         return try await send(headers: signed(headers, body, for: "kms"), body: body)
     }
 
@@ -162,7 +163,8 @@ final class TestService: Sendable {
     func begin(target: String, of service: String, _ members: [String: any Sendable], from client: ClientPresence) throws -> EventLoopFuture<
         TestAnswer
     > {
-        let (headers, body) = ([("content-type", "application/x-amz-json-1.1"), ("x-amz-target", target)], jsonText(members))
+        let headers = [("content-type", "application/x-amz-json-1.1"), ("x-amz-target", target)]
+        let body = jsonText(members)
         return begin(headers: try signed(headers, body, for: service), body: body, client: client)
     }
 
@@ -290,7 +292,8 @@ struct TestAnswer: Sendable {
 
     /// The answer parsed as a JSON error.
     var refusal: TestRefusal {
-        let (message, other) = (string("Message"), string("message"))
+        let message = string("Message")
+        let other = string("message")
         return TestRefusal(status: status, type: string("__type") ?? "", message: message == other ? message : "\(json): the spellings differ")
     }
 }

@@ -93,7 +93,8 @@ struct TestDelivery {
 
     /// Begins a delivery session.
     init(from sender: RegionFixture, to receiver: RegionFixture) throws {
-        (self.sender, self.receiver) = (sender, receiver)
+        self.sender = sender
+        self.receiver = receiver
         guard case .session(let session, let history) = try receiver.apply(.beginSession(from: sender.region)).regionAnswer else { return }
         self.session = session
         try sender.apply(.changeHistory(of: receiver.region, to: history))

@@ -83,7 +83,8 @@ final class ChecksumTracker: @unchecked Sendable {
         let row = StoredChecksums.encode(transactionID: UInt64(mdb_txn_id(transaction)), checksums)
         return StoredChecksums.key.withUnsafeBytes { keyBytes in
             row.withUnsafeBytes { rowBytes in
-                var (key, value) = (MDB_val(keyBytes), MDB_val(rowBytes))
+                var key = MDB_val(keyBytes)
+                var value = MDB_val(rowBytes)
                 return mdb_put(transaction, storage, &key, &value, 0)
             }
         }

@@ -11,7 +11,9 @@ extension Environment {
 
         /// - Parameter isMirrored: Keeps the checksum of each row in a second table, and compares every read with it. A row that is altered, lost
         ///   or outdated then throws ``LMDBError/Code/corrupted``, at the cost of a second lookup.
-        public init(name: String, isMirrored: Bool) { (self.name, self.isMirrored) = (name, isMirrored) }
+        public init(name: String, isMirrored: Bool) { 
+        self.name = name
+        self.isMirrored = isMirrored }
     }
 
     /// Opens tables whose checksums are stored with every commit, for ``FileReader`` to verify. Creates missing tables.
@@ -24,16 +26,20 @@ extension Environment {
             func open(_ name: String) throws(LMDBError) -> RawTable {
                 var database: MDB_dbi = 0
                 var status = mdb_dbi_open(transaction, name, 0, &database)
-                if status == MDB_NOTFOUND { (status, isChanged) = (mdb_dbi_open(transaction, name, UInt32(MDB_CREATE), &database), true) }
+                if status == MDB_NOTFOUND { 
+                status = mdb_dbi_open(transaction, name, UInt32(MDB_CREATE), &database)
+                isChanged = true }
                 guard status == MDB_SUCCESS else { throw txn.fail(status, during: "table open") }
                 return RawTable(database: database, environmentID: id)
             }
             let storage = try open(StoredChecksums.table)
-            let (key, uncheckedKey) = (StoredChecksums.key, StoredChecksums.uncheckedKey)
+            let key = StoredChecksums.key
+            let uncheckedKey = StoredChecksums.uncheckedKey
             let stored = try storage.get(key.span.bytes, in: txn)?.withUnsafeBytes { StoredChecksums(decoding: $0) }
             var isCurrent = (stored?.transactionID ?? 0) + 1 == mdb_txn_id(transaction)
             if try storage.contains(uncheckedKey.span.bytes, in: txn) { isCurrent = false }
-            var (opened, tables): ([(table: ChecksumTracker.Table, checksum: TableChecksum)], [RawTable]) = ([], [])
+            var opened: [(table: ChecksumTracker.Table, checksum: TableChecksum)] = []
+            var tables: [RawTable] = []
             for request in requests {
                 let table = try open(request.name)
                 let mirror = request.isMirrored ? try open(StoredChecksums.mirror(of: request.name)) : nil
@@ -73,7 +79,8 @@ extension Environment {
     /// Marks the rows as coming from a possibly damaged source. If the mark is set at the next open, ``hasChecksums``
     /// is false.
     public func setUnchecked(_ isUnchecked: Bool, in txn: inout WriteTransaction) throws(LMDBError) {
-        let (table, key) = (RawTable(database: ledger.storage, environmentID: id), StoredChecksums.uncheckedKey)
+        let table = RawTable(database: ledger.storage, environmentID: id)
+        let key = StoredChecksums.uncheckedKey
         if isUnchecked {
             try table.put(key.span.bytes, key.span.bytes.extracting(first: 0), in: &txn)
         } else {
@@ -131,7 +138,8 @@ extension RawTable {
         var status = mdb_cursor_open(transaction, database, &cursor)
         defer { mdb_cursor_close(cursor) }
         while status == MDB_SUCCESS {
-            var (key, value) = (MDB_val(), MDB_val())
+            var key = MDB_val()
+            var value = MDB_val()
             status = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)
             if status == MDB_SUCCESS { try visit(UnsafeRawBufferPointer(key), UnsafeRawBufferPointer(value)) }
         }

@@ -26,7 +26,9 @@ extension RawTable {
     func reserve(
         _ key: UnsafeRawBufferPointer, byteCount: Int, isAppended: Bool = false, in txn: inout WriteTransaction
     ) throws(LMDBError) -> (space: UnsafeMutableRawBufferPointer, old: UInt64?) {
-        var (stored, value, old) = (MDB_val(key), MDB_val(mv_size: byteCount, mv_data: nil), UInt64?.none)
+        var stored = MDB_val(key)
+        var value = MDB_val(mv_size: byteCount, mv_data: nil)
+        var old = UInt64?.none
         let status =
             if !Self.isKey(key) || byteCount > Self.valueByteCountMax {
                 MDB_BAD_VALSIZE
@@ -83,7 +85,8 @@ extension RawTable {
         let openStatus = mdb_cursor_open(pointer(in: txn.handle), database, &opened)
         guard openStatus == MDB_SUCCESS, let cursor = opened else { return openStatus }
         defer { mdb_cursor_close(cursor) }
-        var (sought, value) = (MDB_val(key), MDB_val())
+        var sought = MDB_val(key)
+        var value = MDB_val()
         let status = mdb_cursor_get(cursor, &sought, &value, MDB_SET)
         guard status == MDB_SUCCESS || status == MDB_NOTFOUND else { return status }
         if status == MDB_SUCCESS { old = TableChecksum.ofRow(key, UnsafeRawBufferPointer(value)) }

@@ -10,8 +10,12 @@ struct TableChecksum: Equatable, Sendable {
     ///   - old: The checksum of the row before, or nil for a new row.
     ///   - new: The checksum of the row afterwards, or nil for a deleted row.
     mutating func replace(_ old: UInt64?, with new: UInt64?) {
-        if let old { (count, sum) = (count &- 1, sum &- old) }
-        if let new { (count, sum) = (count &+ 1, sum &+ new) }
+        if let old { 
+        count = count &- 1
+        sum = sum &- old }
+        if let new { 
+        count = count &+ 1
+        sum = sum &+ new }
     }
 
     static func ofRow(_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> UInt64 {

@@ -30,7 +30,8 @@ public final class FileReader {
         guard case (let first?, let second?) = try FileLayout.Meta.both(descriptor), first.pageSize == second.pageSize else {
             throw FileDamage("its header is unreadable")
         }
-        let (even, odd) = (first.transactionID, second.transactionID)
+        let even = first.transactionID
+        let odd = second.transactionID
         guard even == 0 && odd == 0 || even % 2 == 0 && max(even, odd) - min(even, odd) == 1 else { throw FileDamage("its header is inconsistent") }
         // Prefetch, since pages are read in tree order, which is slow unless they are cached.
         posix_fadvise(descriptor, 0, 0, POSIX_FADV_WILLNEED)
@@ -62,7 +63,9 @@ public final class FileReader {
     }
 
     private init(_ descriptor: Int32, ownsDescriptor: Bool, meta: FileLayout.Meta, isStrict: Bool) throws {
-        (self.descriptor, self.ownsDescriptor, self.meta) = (descriptor, ownsDescriptor, meta)
+        self.descriptor = descriptor
+        self.ownsDescriptor = ownsDescriptor
+        self.meta = meta
         let walk = try makeWalk()
         func skip(_ cause: String) throws {
             if isStrict { throw FileDamage("its list of tables is damaged: \(cause)") }

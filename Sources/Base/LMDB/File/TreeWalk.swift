@@ -36,12 +36,14 @@ final class TreeWalk {
     private var visited: [UInt64]
     private let pages: UnsafeMutableRawBufferPointer
     private var overflow: [UInt8] = []
-    private var (kind, rowCount) = (Kind.table, UInt64(0))
+    private var kind = Kind.table
+    private var rowCount = UInt64(0)
 
     init(descriptor: Int32, meta: FileLayout.Meta) throws {
         var status = stat()
         guard fstat(descriptor, &status) == 0 else { throw LMDBError.last(during: "read of the data file") }
-        (self.descriptor, self.meta) = (descriptor, meta)
+        self.descriptor = descriptor
+        self.meta = meta
         filePageCount = UInt64(status.st_size / meta.pageSize)
         visited = Array(repeating: 0, count: Int(filePageCount / 64) + 1)
         pages = .allocate(byteCount: (FileLayout.depthMax + 1) * meta.pageSize, alignment: 16)
@@ -53,7 +55,8 @@ final class TreeWalk {
     ///
     /// - Parameter skip: Called where rows cannot be read. The walk continues after them unless it throws.
     func walk(_ tree: FileLayout.Tree, _ kind: Kind, skip: (String) throws -> Void, _ visit: Visit) throws {
-        (self.kind, rowCount) = (kind, 0)
+        self.kind = kind
+        rowCount = 0
         // Check the flags that select the key order. The free list has `MDB_INTEGERKEY`, stored together with the
         // environment's flags.
         if (kind == .freePages ? tree.flags & 0x7E ^ 0x08 : tree.flags) != 0 { try skip("its flags are wrong") }
@@ -68,7 +71,8 @@ final class TreeWalk {
     func claim(_ page: UInt64, isFree: Bool = false) -> Bool {
         guard page >= 2, page <= meta.lastPage else { return false }
         guard page < filePageCount else { return isFree }
-        let (word, bit) = (Int(page / 64), UInt64(1) << (page % 64))
+        let word = Int(page / 64)
+        let bit = UInt64(1) << (page % 64)
         defer { visited[word] |= bit }
         return visited[word] & bit == 0
     }
@@ -81,14 +85,14 @@ final class TreeWalk {
             return try skip("page \(number) is unreadable")
         }
         let page = Bytes(space)
-        let (offsetsEnd, nodesStart) = (
-            Int(page.loadUnaligned(fromByteOffset: 12, as: UInt16.self)), Int(page.loadUnaligned(fromByteOffset: 14, as: UInt16.self))
-        )
+        let offsetsEnd = Int(page.loadUnaligned(fromByteOffset: 12, as: UInt16.self))
+        let nodesStart = Int(page.loadUnaligned(fromByteOffset: 14, as: UInt16.self))
         guard offsetsEnd > FileLayout.pageHeaderByteCount, offsetsEnd % 2 == 0, offsetsEnd <= nodesStart, nodesStart <= page.count else {
             return try skip("page \(number) is unreadable")
         }
         let count = (offsetsEnd - FileLayout.pageHeaderByteCount) / 2
-        var (previous, usedByteCount) = (Bytes?.none, 0)
+        var previous = Bytes?.none
+        var usedByteCount = 0
         for index in 0..<count {
             guard let node = node(index, of: page, from: nodesStart, isLeaf: level == 1) else {
                 try skip("a row of page \(number) is unreadable")
@@ -118,7 +122,8 @@ final class TreeWalk {
         let offset = Int(field(FileLayout.pageHeaderByteCount + 2 * index))
         let keyStart = offset + FileLayout.nodeHeaderByteCount
         guard offset >= start, keyStart <= page.count else { return nil }
-        let (flags, keyEnd) = (field(offset + 4), keyStart + Int(field(offset + 6)))
+        let flags = field(offset + 4)
+        let keyEnd = keyStart + Int(field(offset + 6))
         let number = UInt64(field(offset)) | UInt64(field(offset + 2)) << 16 | (isLeaf ? 0 : UInt64(flags) << 32)
         let end = keyEnd + (!isLeaf ? 0 : flags & FileLayout.overflowFlag != 0 ? 8 : Int(number))
         guard end <= page.count, keyEnd - keyStart <= RawTable.keyByteCountMax, keyEnd > keyStart || !isLeaf else { return nil }
@@ -133,7 +138,8 @@ final class TreeWalk {
             return true
         }
         guard node.flags == FileLayout.overflowFlag, kind != .catalog else { return false }
-        let (first, end) = (node.content.loadUnaligned(as: UInt64.self), FileLayout.pageHeaderByteCount + Int(node.number))
+        let first = node.content.loadUnaligned(as: UInt64.self)
+        let end = FileLayout.pageHeaderByteCount + Int(node.number)
         // Read the header first, so that a corrupt length cannot cause an allocation.
         let header = UnsafeMutableRawBufferPointer(rebasing: pages[..<FileLayout.pageHeaderByteCount])
         guard first < filePageCount, try read(page: first, as: .overflow, into: header) else { return false }

@@ -12,7 +12,9 @@ package struct CloudTrailEvent: Sendable {
     /// The account that is looking up the event; nil for operators, who see everything.
     var viewer: String?
 
-    package init(_ entry: AuditEntry, region: String) { (self.entry, self.region) = (entry, region) }
+    package init(_ entry: AuditEntry, region: String) { 
+    self.entry = entry
+    self.region = region }
 
     package var fields: AuditFields { entry.record.fields }
     package var name: String { fields[.action] ?? "" }
@@ -159,7 +161,8 @@ package struct CloudTrailEvent: Sendable {
     /// Formats a time like `2026-01-31T23:59:59Z`.
     private static func text(ofSecond second: Int64) -> String {
         func twoDigits(_ number: Int) -> String { number < 10 ? "0\(number)" : "\(number)" }
-        let (date, rest) = (CivilDate(daysSince1970: second / 86_400), Int(second % 86_400))
+        let date = CivilDate(daysSince1970: second / 86_400)
+        let rest = Int(second % 86_400)
         return "\(date.year)-\(twoDigits(date.month))-\(twoDigits(date.day))T\(twoDigits(rest / 3_600)):\(twoDigits(rest / 60 % 60)):\(twoDigits(rest % 60))Z"
     }
 }

@@ -103,7 +103,8 @@ enum LookupEvents: Operation {
         case "AccessKeyId": query.require(value, in: .accessKey)
         // A name of this form can belong to either a secret or a parameter.
         case "ResourceName" where !value.contains(":") && (value.hasPrefix("/") || !value.contains("/")):
-            let (scope, name) = (call.services.scope, value.trimmingPrefix("/"))
+            let scope = call.services.scope
+            let name = value.trimmingPrefix("/")
             query.require(value, "arn:\(scope.partition):ssm:\(scope.region):\(call.account.description):parameter/\(name)", in: .secret, .resource)
         case "ResourceName": query.require(resource: value)
         // A Conclave extension: finds the calls that wrote a given version of a secret.

@@ -18,7 +18,10 @@ struct Anchoring: Sendable {
     /// Pending records that are already in the trail, but not yet cleared from the state.
     private var clearable: Set<PendingAuditRecords.Key> = []
 
-    init(_ trail: Trail, _ member: ClusterMember, _ store: StateStore) { (self.trail, self.member, self.store) = (trail, member, store) }
+    init(_ trail: Trail, _ member: ClusterMember, _ store: StateStore) { 
+    self.trail = trail
+    self.member = member
+    self.store = store }
 
     /// - Returns: The range of records found to be lost, and whether more pending records are waiting.
     mutating func step() async throws -> (loss: ClosedRange<UInt64>?, hasMore: Bool) {
@@ -34,12 +37,14 @@ struct Anchoring: Sendable {
         // If this node's copy of the state is stale, the command is rejected.
         let former = try confirmedHead ?? store.auditAnchor(of: own).head
         let loss = former == anchored ? nil : try await runBlocking { [trail] in try trail.loss(against: former) }
-        let (head, keys) = (trail.head, Array(clearable.prefix(AnchorTrail.clearedMax)))
+        let head = trail.head
+        let keys = Array(clearable.prefix(AnchorTrail.clearedMax))
         guard head != anchored || !keys.isEmpty else { return (nil, false) }
         confirmedHead = nil
         guard try await member.change(.anchorTrail(AnchorTrail(of: own, from: former, to: head, loss: loss, cleared: keys))) == .done
         else { return (nil, false) }
-        (anchored, confirmedHead) = (head, head)
+        anchored = head
+        confirmedHead = head
         clearable.subtract(keys)
         return (loss, keys.count > AnchorTrail.clearedMax / 2)
     }
@@ -63,7 +68,8 @@ struct Anchoring: Sendable {
         let requests = pendingEntries.compactMap(\.call?.request) + pendingEntries.flatMap(\.systemEvents).map(\.request)
         // Has an entry for each request that is already in the trail; the value says whether its outcome is known.
         var hasKnownOutcome = isOwn ? try trail.find(Set(requests), after: start) : [:]
-        var (keys, records) = ([PendingAuditRecords.Key](), [AuditRecord]())
+        var keys = [PendingAuditRecords.Key]()
+        var records = [AuditRecord]()
         for entry in pendingEntries {
             if var call = entry.call, hasKnownOutcome[call.request] != true {
                 if hasKnownOutcome[call.request] == nil, progress(of: entry, isOwn: isOwn) != .finished { continue }

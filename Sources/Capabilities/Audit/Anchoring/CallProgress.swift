@@ -11,7 +11,8 @@ enum CallProgress {
     case finished
 
     /// Both in milliseconds: how long to wait for a receipt, and for the call's own record.
-    private static let (receiptTimeout, recordTimeout): (Int64, Int64) = (500, 20_000)
+    private static let receiptTimeout: Int64 = 500
+    private static let recordTimeout: Int64 = 20_000
 
     /// - Parameter recordCount: The trail's length when the change was proposed.
     /// - Parameter opening: See ``Trail/atStartup``.

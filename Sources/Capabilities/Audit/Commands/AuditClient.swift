@@ -44,7 +44,10 @@ package struct AuditClient: ClusterTrails {
     }
 
     private init(_ transport: Transport, _ overview: AuditOverview, _ setting: TrailSetting?) {
-        (self.transport, self.overview, self.setting, trails) = (transport, overview, setting, overview.trails)
+        self.transport = transport
+        self.overview = overview
+        self.setting = setting
+        trails = overview.trails
     }
 
     package func nodes() -> [UInt64] { trails }
@@ -72,7 +75,8 @@ package struct AuditClient: ClusterTrails {
             let accounts = try (viewer.onlyAccount.map { [$0] } ?? store.accounts()).filter { $0.rawValue >= cursor.account }
             guard let account = accounts.first else { return ([], nil) }
             var query = ListQuery(account: account)
-            (query.includesScheduled, query.limit) = (true, Self.secretsPerPage)
+            query.includesScheduled = true
+            query.limit = Self.secretsPerPage
             if account.rawValue == cursor.account { query.cursor = cursor.after.flatMap(ListCursor.init) }
             let page = try store.list(query)
             let next = page.next.map { SecretListCursor(account: account.rawValue, after: $0.bytes) }

@@ -21,7 +21,8 @@ struct AuditCommands: AsyncParsableCommand {
         var limit = "100"
 
         func run() async throws {
-            let (search, count) = (try filter.search(.newest), try RawSetting(text: limit, origin: "--limit").parse(SettingParser.number(in: 1...100_000)))
+            let search = try filter.search(.newest)
+            let count = try RawSetting(text: limit, origin: "--limit").parse(SettingParser.number(in: 1...100_000))
             var reader = try await TrailReader(try options.connect(), command: "search")
             let found = try await reader.newest(count + 1, of: search)
             let records = found.prefix(count).reversed()

@@ -40,7 +40,8 @@ extension AuditCommands {
 
         func run() async throws {
             var reader = try await TrailReader(try options.connect(), command: GetAuditCost.command)
-            var (request, all) = (GetAuditCost(), GetAuditCost.Answer())
+            var request = GetAuditCost()
+            var all = GetAuditCost.Answer()
             repeat {
                 let page = try await reader.run(request)
                 reader.report(page.gaps)

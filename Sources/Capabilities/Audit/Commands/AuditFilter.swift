@@ -38,7 +38,10 @@ struct AuditFilter: ParsableArguments {
     /// - Throws: If an option is invalid. This check runs before any node is contacted.
     func search(_ order: SearchAuditRecords.Order) throws -> SearchAuditRecords {
         var search = SearchAuditRecords(principal: principal, secret: secret, action: action, outcome: outcome, requestId: requestId)
-        (search.account, search.since, search.until, search.order) = (account, since, until, order)
+        search.account = account
+        search.since = since
+        search.until = until
+        search.order = order
         _ = try search.query(knownActions: [])
         return search
     }

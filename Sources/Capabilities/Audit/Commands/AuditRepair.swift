@@ -32,7 +32,8 @@ extension AuditCommands {
             defer { progress.end() }
             for chain in (scope.hasTrail ? [ChainID(node: scope.node)] : []) + copies { try await run.repair(chain) }
             progress.end()
-            let (outcomes, hasDamageLeft) = (run.outcomes, run.outcomes.contains { $0.state == .damaged })
+            let outcomes = run.outcomes
+            let hasDamageLeft = run.outcomes.contains { $0.state == .damaged }
             if node.format == .json {
                 FileHandles.print(JSONText.line(["files": outcomes]))
             } else {

@@ -86,14 +86,17 @@ private struct TrailReport: Codable {
     private(set) var copies: [CopyReport] = []
 
     init(_ member: AuditOverview.Member, _ client: AuditClient) async {
-        (node, anchoredRecords) = (member.id, member.anchor.head.count)
+        node = member.id
+        anchoredRecords = member.anchor.head.count
         for holding in client.overview.copies ?? [] where holding.chain.node == node { copies.append(await CopyReport(holding, client)) }
         let copied = copies.filter { !$0.lostByNode }.compactMap(\.lastRecord).max() ?? 0
         missingRecords = member.anchor.head.count - min(member.anchor.head.count, copied)
         guard !member.isRemoved else { return }
         do {
             let check = try await client.verification(of: ChainID(node: node), on: node)
-            (firstRecord, lastRecord, missingRecords) = (check.first, check.checkedThrough, nil)
+            firstRecord = check.first
+            lastRecord = check.checkedThrough
+            missingRecords = nil
             if case let all = (check.accepted ?? []) + (check.acceptedLosses ?? []), !all.isEmpty { accepted = all.sorted() }
             let losses = check.unresolvedLosses(member.anchor.losses).map {
                 Verification.Finding(
@@ -102,14 +105,21 @@ private struct TrailReport: Codable {
             findings = (losses + check.findings).sorted { $0.record < $1.record }
             state = findings.isEmpty ? .intact : .damaged
         } catch {
-            (state, reason) = (.unchecked, "\(error)")
+            state = .unchecked
+            reason = "\(error)"
         }
     }
 
     var withoutCounts: TrailReport {
         var report = self
-        (report.anchoredRecords, report.missingRecords, report.firstRecord, report.lastRecord) = (nil, nil, nil, nil)
-        (report.findings, report.accepted, report.reason, report.copies) = ([], nil, nil, copies.map(\.withoutCounts))
+        report.anchoredRecords = nil
+        report.missingRecords = nil
+        report.firstRecord = nil
+        report.lastRecord = nil
+        report.findings = []
+        report.accepted = nil
+        report.reason = nil
+        report.copies = copies.map(\.withoutCounts)
         return report
     }
 
@@ -146,10 +156,15 @@ private struct CopyReport: Codable {
     private(set) var reason: String?
 
     init(_ holding: StoredChain, _ client: AuditClient) async {
-        (holder, folder, lostByNode) = (holding.holder, "audit-copies/\(holding.chain.folder)", holding.chain.branch != nil)
+        holder = holding.holder
+        folder = "audit-copies/\(holding.chain.folder)"
+        lostByNode = holding.chain.branch != nil
         do {
             let check = try await client.verification(of: holding.chain, on: holder)
-            (firstRecord, lastRecord, findings, accepted) = (check.first, check.checkedThrough, check.findings, check.accepted)
+            firstRecord = check.first
+            lastRecord = check.checkedThrough
+            findings = check.findings
+            accepted = check.accepted
             state = findings.isEmpty ? .intact : .damaged
         } catch {
             reason = "\(error)"
@@ -158,7 +173,11 @@ private struct CopyReport: Codable {
 
     var withoutCounts: CopyReport {
         var report = self
-        (report.firstRecord, report.lastRecord, report.findings, report.accepted, report.reason) = (nil, nil, [], nil, nil)
+        report.firstRecord = nil
+        report.lastRecord = nil
+        report.findings = []
+        report.accepted = nil
+        report.reason = nil
         return report
     }
 

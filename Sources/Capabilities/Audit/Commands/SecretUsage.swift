@@ -32,7 +32,8 @@ package struct SecretUsage: AsyncParsableCommand {
         let days = try RawSetting(text: days, origin: "--days").parse(SettingParser.number(in: 1...GetSecretUsage.daysMax))
         var reader = try await TrailReader(try options.connect(), command: GetSecretUsage.command)
         var query = GetSecretUsage(secret: secret, days: days)
-        var (secrets, since) = ([GetSecretUsage.Secret](), "")
+        var secrets = [GetSecretUsage.Secret]()
+        var since = ""
         // Read totals, keyed by secret ARN and then by [version, reader].
         var sums: [String: [[String]: GetSecretUsage.Reads]] = [:]
         repeat {
@@ -42,11 +43,13 @@ package struct SecretUsage: AsyncParsableCommand {
             for var reads in page.reads {
                 let key = [reads.version, reads.reader]
                 if let old = sums[reads.secret]?[key] {
-                    (reads.count, reads.lastRead) = (old.count + reads.count, max(old.lastRead, reads.lastRead))
+                    reads.count = old.count + reads.count
+                    reads.lastRead = max(old.lastRead, reads.lastRead)
                 }
                 sums[reads.secret, default: [:]][key] = reads
             }
-            (since, query.nextToken) = (page.since, page.nextToken)
+            since = page.since
+            query.nextToken = page.nextToken
         } while query.nextToken != nil
         let all = secrets.map { SecretUsageSummary($0, Array((sums[$0.arn] ?? [:]).values), since: since) }
         let uses = all.filter { !unused || $0.unused }.sorted { $0.arn < $1.arn }
@@ -87,7 +90,9 @@ private struct SecretUsageSummary: Encodable {
 
     /// Compares times as strings, which is safe because they all have the same format.
     init(_ secret: GetSecretUsage.Secret, _ sums: [GetSecretUsage.Reads], since: String) {
-        (arn, account, name) = (secret.arn, secret.account, secret.name)
+        arn = secret.arn
+        account = secret.account
+        name = secret.name
         readings = sums.sorted { ($0.lastRead, $0.reader, $0.version) > ($1.lastRead, $1.reader, $1.version) }.map {
             Reading(reader: $0.reader, version: $0.version, labels: secret.labels[$0.version] ?? [], reads: $0.count, lastRead: $0.lastRead)
         }

@@ -85,7 +85,8 @@ struct FileRepair {
 
     private func rebuild(_ chain: ChainID, _ finding: Verification.Finding, from start: UInt64?) async throws -> RepairedFile {
         let extent = try await closedExtent(of: finding, in: chain)
-        let (first, last) = (start ?? extent.lowerBound, start == nil ? extent.upperBound : try await end(after: start ?? 0, in: chain))
+        let first = start ?? extent.lowerBound
+        let last = start == nil ? extent.upperBound : try await end(after: start ?? 0, in: chain)
         guard first > 0, first <= last else { throw CommandFailure(description: "its files have changed meanwhile; run the command again") }
         let sources = [copier.ownNodeID] + (try await holders(of: chain, agreeingOn: first...last))
         var file: RebuiltFile?
@@ -148,9 +149,11 @@ struct FileRepair {
     }
 
     private func fill(_ file: inout RebuiltFile, through last: UInt64, of chain: ChainID, from sources: [UInt64]) async throws {
-        var (sourceIndex, failures) = (0, 0)
+        var sourceIndex = 0
+        var failures = 0
         while file.head.count < last {
-            let (next, query) = (file.head.count + 1, TrailRequest.search(AuditQuery(), from: file.head.count + 1, limit: .max))
+            let next = file.head.count + 1
+            let query = TrailRequest.search(AuditQuery(), from: file.head.count + 1, limit: .max)
             guard failures < sources.count else { throw Self.noGoodCopyError(of: next) }
             let page: AuditPage? = try? await copier.sendAndDecode(sources[sourceIndex % sources.count], .read(chain, through: last, query))
             entries: for entry in (try? page?.entries(of: chain.node)) ?? [] {
@@ -160,7 +163,9 @@ struct FileRepair {
                 case .full: return
                 }
             }
-            if file.head.count >= next { failures = 0 } else { (sourceIndex, failures) = (sourceIndex + 1, failures + 1) }
+            if file.head.count >= next { failures = 0 } else { 
+            sourceIndex += 1
+            failures += 1 }
         }
     }
 }

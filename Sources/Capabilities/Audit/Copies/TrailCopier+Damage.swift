@@ -30,7 +30,8 @@ extension TrailCopier {
     }
 
     func watchForDamage() async {
-        var (dueAt, recheckAt) = (ContinuousClock.now + Self.initialDelay, ContinuousClock.now)
+        var dueAt = ContinuousClock.now + Self.initialDelay
+        var recheckAt = ContinuousClock.now
         while (try? await Task.sleep(for: .seconds(1))) != nil {
             let start = ContinuousClock.now
             // Recheck damaged copies: an operator may have fixed the file, or retention may have deleted it.

@@ -94,7 +94,9 @@ extension TrailCopier {
     /// - Returns: Whether the source answered.
     @discardableResult
     private func fetch(_ copy: TrailCopy, from source: UInt64) async throws -> Bool {
-        var (targetCount, takesPacked, hasBranched): (UInt64?, Bool, Bool) = (nil, true, false)
+        var targetCount: UInt64? = nil
+        var takesPacked: Bool = true
+        var hasBranched: Bool = false
         while copy.reader.head.count < targetCount ?? .max, !state.withLock({ $0.isClosed }) {
             var position = copy.position
             position.takesPacked = exchange(&takesPacked, with: true)
@@ -155,10 +157,13 @@ extension TrailCopier {
             return try await read(copy.chain) { try $0.head(at: record) } == other.head ? other.head : nil
         }
         let ours = copy.holding(on: ownNodeID)
-        var (low, high) = (max(ours.first, theirs.oldest, 1) - 1, min(ours.head.count, theirs.head.count))
+        var low = max(ours.first, theirs.oldest, 1) - 1
+        var high = min(ours.head.count, theirs.head.count)
         guard low <= high, var common = try await shared(low) else { return nil }
         while low < high, case let middle = low + (high - low + 1) / 2 {
-            if let head = try await shared(middle) { (low, common) = (middle, head) } else { high = middle - 1 }
+            if let head = try await shared(middle) { 
+            low = middle
+            common = head } else { high = middle - 1 }
         }
         return common
     }

@@ -20,7 +20,8 @@ extension TrailCopier {
     }
 
     private var copiedCount: UInt64 {
-        let (peers, needed) = (peers, requiredCopyCount)
+        let peers = peers
+        let needed = requiredCopyCount
         guard needed > 0 else { return .max }
         return state.withLock { state in peers.map { state.confirmed[$0] ?? 0 } }.sorted(by: >).dropFirst(needed - 1).first ?? 0
     }
@@ -31,7 +32,8 @@ extension TrailCopier {
     }
 
     func findings() -> [Finding] {
-        let (count, copied) = (trail?.head.count ?? 0, isSupported ? copiedCount : .max)
+        let count = trail?.head.count ?? 0
+        let copied = isSupported ? copiedCount : .max
         let lag = state.withLock { state in
             if copied >= state.waiting.count { state.waiting = (count, .now) }
             return .now - state.waiting.since

@@ -19,7 +19,8 @@ extension TrailCopier {
                     isOpen = true
                 }
                 for copy in copies.all where copy.chain.branch == nil && copy.reader.head != .empty {
-                    let (node, anchor) = (copy.chain.node, try anchor(of: copy.chain.node))
+                    let node = copy.chain.node
+                    let anchor = try anchor(of: copy.chain.node)
                     let isFollowed = state.withLock { $0.reachableNodes.contains(node) } && !copy.holding(on: ownNodeID).contradictsAnchor
                     guard !isFollowed, case let heads = [anchor, copy.reader.head], compared[node] != heads else { continue }
                     try await copyDisk.run { try copy.compare(with: anchor) }
@@ -44,7 +45,8 @@ extension TrailCopier {
         // node's clock.
         let now = WallClock.now
         guard member.node.clock.verdict(on: now) == .confirmed else { return last }
-        let (time, members) = (now.millisecondsSince1970, peers)
+        let time = now.millisecondsSince1970
+        let members = peers
         // Pruning must still run if packing fails for lack of space.
         let packing = Result { try copies.pack(at: time) { !members.contains($0) } }
         if case .success(false) = packing, let last, abs(time - last) < 3_600_000 { return last }

@@ -55,7 +55,8 @@ package final class TrailCopier: Sendable {
     /// See `reserve-free-bytes`.
     let reserveByteCount: Int
     let logger: Logger
-    let (ownDisk, copyDisk) = (DiskIOLimiter(), DiskIOLimiter())
+    let ownDisk = DiskIOLimiter()
+    let copyDisk = DiskIOLimiter()
     /// A separate limiter for reading copies, so that heavy searching cannot block the storing of new records.
     let readingDisk = DiskIOLimiter()
     let state = Mutex(State())
@@ -65,8 +66,13 @@ package final class TrailCopier: Sendable {
         member: ClusterMember, store: StateStore, trail: Trail?, in directory: DataDirectory, retention: Retention, reserveByteCount: Int,
         logger: Logger
     ) {
-        (self.member, self.store, self.trail, self.directory) = (member, store, trail, directory)
-        (self.retention, self.reserveByteCount, self.logger) = (retention, reserveByteCount, logger)
+        self.member = member
+        self.store = store
+        self.trail = trail
+        self.directory = directory
+        self.retention = retention
+        self.reserveByteCount = reserveByteCount
+        self.logger = logger
         copies = TrailCopies(path: directory.auditCopiesDirectory) { store.keyring.trailKey(of: NodeID($0)) }
         member.handleAuditCopyQueries { [weak self] in await self?.answer($0) ?? ByteBuffer() }
         state.withLock {
@@ -119,7 +125,9 @@ package final class TrailCopier: Sendable {
             for node in peers + [ownNodeID] { group.addTask { (node, try? await self.sendAndDecode(node, .holdings)) } }
             return await group.reduce(into: [UInt64: [StoredChain]]()) { $0[$1.0] = $1.0 == ownNodeID ? nil : $1.1 }
         }
-        state.withLock { if $0.lastPoll?.from ?? start <= start { ($0.holdings, $0.lastPoll) = (answers, (start, .now)) } }
+        state.withLock { if $0.lastPoll?.from ?? start <= start { 
+        $0.holdings = answers
+        $0.lastPoll = (start, .now) } }
         return holdings
     }
 

@@ -111,7 +111,8 @@ struct TrailRouter<Step: ReadingStep> {
     /// - Returns: The step and the copy that reaches furthest; nil if no holder answers.
     private func read(_ copies: [StoredChain], through last: UInt64 = .max) async -> (Step, StoredChain)? {
         let trusted = copies.allSatisfy(\.contradictsAnchor) ? copies : copies.filter { !$0.contradictsAnchor }
-        var (candidates, damaged): ([StoredChain], (step: Step, copy: StoredChain)?) = (trusted.sorted { rank($0) < rank($1) }, nil)
+        var candidates: [StoredChain] = trusted.sorted { rank($0) < rank($1) }
+        var damaged: (step: Step, copy: StoredChain)? = nil
         for copy in candidates where damaged.map({ rank($0.copy).distance == rank(copy).distance }) ?? true {
             guard let step: Step = try? await copier.sendAndDecode(copy.holder, .read(copy.chain, through: last, trailQuery)) else {
                 candidates.removeAll { $0 == copy }
@@ -148,7 +149,8 @@ extension TrailCopier {
     /// Returns the chains that a cluster-wide search reads, by ``ChainID/key``: members, branches, and removed nodes
     /// whose records are still retained.
     func trails() throws -> [UInt64] {
-        let (holdings, oldest) = (holdings, WallClock.now.millisecondsSince1970 - Int64(retention.days) * 86_400_000)
+        let holdings = holdings
+        let oldest = WallClock.now.millisecondsSince1970 - Int64(retention.days) * 86_400_000
         let nodes = try store.nodes().filter { record in
             guard case .removed(let time) = record.state, !holdings.contains(where: { $0.chain.node == record.id.raw }) else { return true }
             return try time.millisecondsSince1970 >= oldest && anchor(of: record.id.raw) != .empty

@@ -54,8 +54,10 @@ struct ArchiveSink: AuditSink {
         let capacity = Int(deflateBound(stream, uLong(plain.count)))
         return try [UInt8](unsafeUninitializedCapacity: capacity) { output, count in
             try plain.withUnsafeBufferPointer { input in
-                (stream.pointee.next_in, stream.pointee.avail_in) = (UnsafeMutablePointer(mutating: input.baseAddress), uInt(input.count))
-                (stream.pointee.next_out, stream.pointee.avail_out) = (output.baseAddress, uInt(capacity))
+                stream.pointee.next_in = UnsafeMutablePointer(mutating: input.baseAddress)
+                stream.pointee.avail_in = uInt(input.count)
+                stream.pointee.next_out = output.baseAddress
+                stream.pointee.avail_out = uInt(capacity)
                 guard deflate(stream, Z_FINISH) == Z_STREAM_END else { throw noMemory }
             }
             count = Int(stream.pointee.total_out)

@@ -60,7 +60,8 @@ final class Forwarder: Sendable {
     func flushForShutdown() { isStopping.store(true, ordering: .relaxed) }
 
     init(to sink: any AuditSink, from trail: Trail, in directory: DataDirectory) {
-        (self.sink, self.trail) = (sink, trail)
+        self.sink = sink
+        self.trail = trail
         let file = "\(directory.auditDirectory)/forwarded-\(sink.name)"
         positionFile = file
         // If the position file is missing or not signed by this node, all records are sent again.
@@ -75,7 +76,9 @@ final class Forwarder: Sendable {
 
     func run(node: UInt64, region: String, logger: Logger) async {
         let batching = sink.batching
-        var (backoffSeconds, limit, pauseEnd) = (1, batching.countMax, ContinuousClock.now)
+        var backoffSeconds = 1
+        var limit = batching.countMax
+        var pauseEnd = ContinuousClock.now
         repeat {
             let waiting = trail.head.count + 1 - min(trail.head.count + 1, next)
             guard waiting > 0, .now >= pauseEnd || waiting >= batching.countMax || isStopping.load(ordering: .relaxed) else { continue }
@@ -119,11 +122,14 @@ final class Forwarder: Sendable {
     /// Reads one batch. Pages are limited in bytes, so a large batch takes several; capping the page count bounds
     /// memory use.
     private func read(_ limit: Int, node: UInt64, region: String) throws -> (events: [CloudTrailEvent], last: AuditPage) {
-        var (events, start, pagesLeft) = ([CloudTrailEvent](), next, limit / Batching.immediate.countMax)
+        var events = [CloudTrailEvent]()
+        var start = next
+        var pagesLeft = limit / Batching.immediate.countMax
         while true {
             let page = try trail.search(AuditQuery(), from: start, limit: limit - events.count)
             events += try page.entries(of: node).map { CloudTrailEvent($0, region: region) }
-            (start, pagesLeft) = (page.next, pagesLeft - 1)
+            start = page.next
+            pagesLeft -= 1
             if page.isLast || events.count >= limit || pagesLeft <= 0 { return (events, page) }
         }
     }

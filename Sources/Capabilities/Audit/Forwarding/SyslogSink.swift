@@ -31,7 +31,9 @@ final class SyslogSink: AuditSink {
     private let tls: ClientTLS
     private let nextPause = Mutex(NIODeadline.distantPast)
 
-    init(address: NodeAddress, tls: ClientTLS) { (self.address, self.tls) = (address, tls) }
+    init(address: NodeAddress, tls: ClientTLS) { 
+    self.address = address
+    self.tls = tls }
 
     func deliver(_ events: [CloudTrailEvent], region: String) async throws {
         // The host name includes the region, because node IDs repeat across regions.
@@ -87,7 +89,9 @@ private final class ClosingHandler: ChannelInboundHandler {
     /// When the node's close_notify was sent.
     private var closedAt: NIODeadline?
 
-    init(_ done: EventLoopPromise<Void>, closeTimeout: TimeAmount) { (self.done, self.closeTimeout) = (done, closeTimeout) }
+    init(_ done: EventLoopPromise<Void>, closeTimeout: TimeAmount) { 
+    self.done = done
+    self.closeTimeout = closeTimeout }
 
     func close(_ channel: any Channel, after sending: Result<Void, any Error>) {
         if case .failure(let error) = sending { return done.fail(error) }

@@ -25,11 +25,17 @@ package struct FoundRecord: Codable, Sendable {
     init(_ event: CloudTrailEvent) {
         let fields = event.visibleFields
         let caller = fields[.caller] ?? fields[.callerType].map { "\($0) \(fields[.callerName] ?? "")".trimmed }
-        (eventId, time, action, cloudTrailEvent) = (event.entry.head.link.description, event.time, event.name, event.json)
+        eventId = event.entry.head.link.description
+        time = event.time
+        action = event.name
+        cloudTrailEvent = event.json
         place = event.viewer == nil ? "\(event.entry.node)/\(event.entry.head.count)" : nil
         who = event.isCrossAccount ? "account \(fields[.account] ?? "")" : caller ?? "(service)"
-        (address, service, outcome) = (fields[.address], fields[.service], fields[.errorCode] ?? fields[.outcome])
-        (secrets, resources) = (fields.all(.secret), fields.all(.resource))
+        address = fields[.address]
+        service = fields[.service]
+        outcome = fields[.errorCode] ?? fields[.outcome]
+        secrets = fields.all(.secret)
+        resources = fields.all(.resource)
         details = event.isCrossAccount ? [] : event.details.map { "\($0.name)=\($0.value)" } + fields.all(.callerName).dropFirst().map { "person=\($0)" }
     }
 

@@ -28,7 +28,8 @@ struct GetAuditCost: TrailAdminQuery {
     var nextToken: String?
 
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer {
-        var (cursor, page) = (try nextToken.map(TallyCursor.init) ?? TallyCursor(since: .min, client), Answer())
+        var cursor = try nextToken.map(TallyCursor.init) ?? TallyCursor(since: .min, client)
+        var page = Answer()
         if nextToken == nil { page.gaps.notes = client.notes }
         if cursor.secrets != nil {
             let secrets = try await cursor.takeSecrets(of: client, for: viewer) { !$0.isDeleted }

@@ -94,7 +94,8 @@ extension GetSecretUsage.Reads {
     fileprivate init?(_ reading: AuditTally.Reading, _ sum: AuditTally.Sum, for viewer: Viewer) {
         var reader = reading.reader
         if let own = viewer.onlyAccount?.description {
-            let (secret, caller) = (Self.parts(of: reading.secret), Self.parts(of: reader))
+            let secret = Self.parts(of: reading.secret)
+            let caller = Self.parts(of: reader)
             guard secret?.account == own else { return nil }
             if caller?.account != own { reader = caller.map { "arn:\($0.partition):iam::\($0.account):root" } ?? "(another account)" }
         }

@@ -26,7 +26,8 @@ enum KnownActions {
 
     /// - Returns: A hint with similar names, or nil if `text` is a known name or a pattern.
     static func typoHint(about text: String, operations: [String]) -> String? {
-        let (action, known) = (ActionName(text), operations + events)
+        let action = ActionName(text)
+        let known = operations + events
         guard !TextPattern.hasWildcard(action.name), !known.contains(where: { $0.lowercased() == action.name.lowercased() }) else { return nil }
         let nearest = action.nearest(among: known).joined(separator: " or ")
         return "'\(text)' is not an action that Conclave knows. "

@@ -68,11 +68,16 @@ package struct SearchAuditRecords: TrailAdminQuery {
     var nextToken: String?
 
     package init(principal: String?, secret: String?, action: String?, outcome: String?, requestId: String?) {
-        (self.principal, self.secret, self.action, self.outcome, self.requestId) = (principal, secret, action, outcome, requestId)
+        self.principal = principal
+        self.secret = secret
+        self.action = action
+        self.outcome = outcome
+        self.requestId = requestId
     }
 
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer {
-        let (order, limit) = (order ?? .newest, limit ?? 100)
+        let order = order ?? .newest
+        let limit = limit ?? 100
         guard (1...Self.limitMax).contains(limit) else { throw CommandFailure(description: "the limit of a page is 1 to \(Self.limitMax)") }
         if let intervalSeconds, !(1...Self.intervalSecondsMax).contains(intervalSeconds) || since == nil || order == .follow {
             throw CommandFailure(description: "interval_seconds is 1 to \(Self.intervalSecondsMax), and needs since and the order newest or oldest")
@@ -82,9 +87,12 @@ package struct SearchAuditRecords: TrailAdminQuery {
         var cursor = try nextToken.map(Cursor.init) ?? Cursor(since: query.since, until: query.until)
         // Intervals need a start time, which a token from a search without `since` does not have.
         if intervalSeconds != nil, cursor.since == .min { throw APIError.invalidNextToken }
-        (query.since, query.until, query.isNewestFirst) = (cursor.since, cursor.until, order == .newest)
+        query.since = cursor.since
+        query.until = cursor.until
+        query.isNewestFirst = order == .newest
 
-        var (client, page) = (client, Answer())
+        var client = client
+        var page = Answer()
         if nextToken == nil { page.gaps.notes = client.notes }
         if order == .follow {
             client.trails = client.activeMembers.map(\.id)
@@ -109,7 +117,8 @@ package struct SearchAuditRecords: TrailAdminQuery {
         for (node, reason) in search.failures.sorted(by: <) { page.gaps.add(failure: reason, of: node, for: viewer) }
         for (node, note) in search.notes.sorted(by: <) { page.gaps.add(note: note, on: node, for: viewer) }
         for node in search.damagedNodes.sorted() { page.gaps.add(damageOn: node) }
-        (cursor.positions, cursor.ends) = (search.positions, search.ends)
+        cursor.positions = search.positions
+        cursor.ends = search.ends
         if order == .follow {
             if !client.trails.allSatisfy(search.failures.keys.contains) { page.nextToken = cursor.token }
             if page.records.allSatisfy({ $0.action == Self.name }) { page.waiting = true }
@@ -123,7 +132,9 @@ package struct SearchAuditRecords: TrailAdminQuery {
         _ page: inout Answer, from search: inout ClusterSearch, _ query: AuditQuery, limit: Int, for viewer: Viewer, in region: String
     ) async {
         var counts = intervalSeconds.map { MatchCounts(from: query.since, seconds: $0) }
-        var (byteCount, recordCount, hidden) = (0, 0, 0)
+        var byteCount = 0
+        var recordCount = 0
+        var hidden = 0
         var last: CloudTrailEvent?
         let deadline = ContinuousClock.now + Self.pageTimeLimit
         while counts?.count ?? page.records.count < limit, byteCount < Self.pageByteCount, recordCount < Self.pageRecordCount,
@@ -134,7 +145,8 @@ package struct SearchAuditRecords: TrailAdminQuery {
             let fields = event.visibleFields
             // This also applies the patterns for a node of release 0.8.0, which ignores them.
             guard query.matches(fields) else { continue }
-            (last, recordCount) = (event, recordCount + 1)
+            last = event
+            recordCount += 1
             if hideConsoleLookups == true, fields.isConsoleLookup {
                 hidden += 1
             } else if counts != nil {
@@ -146,7 +158,9 @@ package struct SearchAuditRecords: TrailAdminQuery {
             }
         }
         if hideConsoleLookups == true { page.hidden = hidden }
-        if let counts { (page.intervals, page.reached) = (counts.intervals, last?.time) }
+        if let counts { 
+        page.intervals = counts.intervals
+        page.reached = last?.time }
     }
 
     /// Returns the number that each member will give its next record.

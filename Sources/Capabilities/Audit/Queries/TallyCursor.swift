@@ -19,7 +19,9 @@ struct TallyCursor: TrailCursor {
     /// The next record number in the first of ``trails``.
     private var next: UInt64 = 1
 
-    init(since: Int64, _ client: AuditClient) { (self.since, trails) = (since, client.trails) }
+    init(since: Int64, _ client: AuditClient) { 
+    self.since = since
+    trails = client.trails }
 
     var nextToken: String? { secrets == nil && trails.isEmpty ? nil : token }
 
@@ -27,7 +29,8 @@ struct TallyCursor: TrailCursor {
         guard let place = secrets else { return [] }
         let page = try await client.secrets(from: place, for: viewer)
         let wanted = page.secrets.filter(isWanted)
-        (secrets, hasSecret) = (page.next, hasSecret || !wanted.isEmpty)
+        secrets = page.next
+        hasSecret = hasSecret || !wanted.isEmpty
         return wanted
     }
 
@@ -35,7 +38,8 @@ struct TallyCursor: TrailCursor {
     mutating func takeTally(
         _ subject: AuditTally.Subject, of query: AuditQuery, from client: AuditClient, for viewer: Viewer, gaps: inout TrailGaps
     ) async -> AuditTally {
-        var (query, sum) = (query, AuditTally())
+        var query = query
+        var sum = AuditTally()
         query.since = since
         if let account = viewer.onlyAccount { query.require(account.description, in: .account) }
         let deadline = ContinuousClock.now + Self.pageTimeLimit
@@ -59,7 +63,8 @@ struct TallyCursor: TrailCursor {
             } catch {
                 gaps.add(failure: "\(error)", of: id, for: viewer)
             }
-            (trails, next) = (Array(trails.dropFirst()), 1)
+            trails = Array(trails.dropFirst())
+            next = 1
         }
         return sum
     }

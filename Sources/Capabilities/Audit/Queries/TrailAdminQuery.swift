@@ -45,7 +45,8 @@ package struct TrailReader {
 
     /// Returns up to `count` matching records, newest first.
     package mutating func newest(_ count: Int, of search: SearchAuditRecords) async throws -> [FoundRecord] {
-        var (search, records) = (search, [FoundRecord]())
+        var search = search
+        var records = [FoundRecord]()
         search.order = .newest
         // A page token is bound to the whole query, so the limit must be the same for every page.
         search.limit = min(count, SearchAuditRecords.limitMax)

@@ -32,7 +32,8 @@ struct VerifyAuditTrail: AdminQuery {
     var nextToken: String?
 
     static func verdict(_ options: AdminQueryOptions) async throws -> TrailVerdict {
-        var (transport, query) = (try options.connect(), Self())
+        var transport = try options.connect()
+        var query = Self()
         while true {
             let answer = try await transport.send(query)
             if let time = answer.checkedAt { FileHandles.printToStandardError("This is the result of the check at \(time); the node starts no new one yet.") }
@@ -43,7 +44,8 @@ struct VerifyAuditTrail: AdminQuery {
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
         let cursor = try nextToken.map(Cursor.init) ?? Cursor(askedAt: WallClock.now.millisecondsSince1970)
-        let (shared, deadline) = (try node.services().state.component(SharedVerification.self), ContinuousClock.now + Self.pollTimeout)
+        let shared = try node.services().state.component(SharedVerification.self)
+        let deadline = ContinuousClock.now + Self.pollTimeout
         while .now < deadline {
             if let verdict = try shared.verdict(begunAfter: cursor.askedAt, for: viewer) {
                 return Answer(verdict: viewer.seesCluster ? verdict : verdict.withoutCounts)
@@ -102,7 +104,8 @@ final class SharedVerification: Component {
     }
 
     private func check() async {
-        let (began, start) = (WallClock.now.millisecondsSince1970, ContinuousClock.now)
+        let began = WallClock.now.millisecondsSince1970
+        let start = ContinuousClock.now
         let result: Result<TrailVerdict, any Error>
         do { result = .success(try await TrailVerdict(try await AuditClient(inProcess: node, isContinued: false))) } catch { result = .failure(error) }
         state.withLock { $0 = (false, Check(began: began, ended: .now, duration: .now - start, result: result)) }

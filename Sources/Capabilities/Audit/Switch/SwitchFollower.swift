@@ -25,7 +25,11 @@ final class SwitchFollower: Sendable {
 
     init(_ trail: Trail, _ settings: AuditSettings, startupRecords: [AuditRecord], member: ClusterMember, store: StateStore, logger: Logger) {
         self.startupRecords = Mutex(startupRecords)
-        (self.trail, self.settings, self.member, self.store, self.logger) = (trail, settings, member, store, logger)
+        self.trail = trail
+        self.settings = settings
+        self.member = member
+        self.store = store
+        self.logger = logger
     }
 
     /// Triggers an immediate check of the switch. Call it once a second.

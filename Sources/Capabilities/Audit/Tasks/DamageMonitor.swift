@@ -16,7 +16,8 @@ struct DamageMonitor: Sendable {
     let logger: Logger
 
     func run() async {
-        var (endedAt, lastDuration) = (ContinuousClock.now, Swift.Duration.zero)
+        var endedAt = ContinuousClock.now
+        var lastDuration = Swift.Duration.zero
         repeat {
             // Recheck known damage soon, since an operator may fix it by hand.
             let pause = trail.damage.isKnown ? min(max(.seconds(5), lastDuration * 10), Self.interval) : Self.interval
@@ -31,7 +32,8 @@ struct DamageMonitor: Sendable {
                 if !trail.damage.isKnown { logger.warning("the audit trail cannot be read", metadata: ["error": "\(error)"]) }
                 trail.reportDamage()
             }
-            (endedAt, lastDuration) = (.now, .now - start)
+            endedAt = .now
+            lastDuration = .now - start
         } while (try? await Task.sleep(for: .seconds(1))) != nil
     }
 

@@ -36,8 +36,12 @@ package final class NodeAudit: Sendable {
     package init(
         _ trail: Trail, _ settings: AuditSettings, opening: [AuditRecord], beside copier: TrailCopier, in directory: DataDirectory, logger: Logger
     ) async {
-        let (member, store) = (copier.member, copier.store)
-        (self.trail, self.member, self.store, self.logger) = (trail, member, store, logger)
+        let member = copier.member
+        let store = copier.store
+        self.trail = trail
+        self.member = member
+        self.store = store
+        self.logger = logger
         recorder = CallRecorder(trail, keeping: settings.retention, cluster: AuditHandler(copier: copier))
         forwarders = settings.sinks.map { Forwarder(to: $0, from: trail, in: directory) }
         follower = SwitchFollower(trail, settings, startupRecords: opening, member: member, store: store, logger: logger)
@@ -74,7 +78,8 @@ package final class NodeAudit: Sendable {
 
     /// Runs the once-a-second duties. It never waits for the disk or the cluster.
     private func runTicker() async {
-        var (term, refusingSeconds): (Term?, Int) = (nil, 0)
+        var term: Term? = nil
+        var refusingSeconds: Int = 0
         repeat {
             trail.checkForStall()
             follower.triggerCheck()
@@ -117,7 +122,8 @@ package final class NodeAudit: Sendable {
     }
 
     private func runHousekeeping(to retention: Retention) async {
-        var (wasFailing, last): (Bool, (count: UInt64, needed: UInt64, hour: Int64?)?) = (false, nil)
+        var wasFailing: Bool = false
+        var last: (count: UInt64, needed: UInt64, hour: Int64?)? = nil
         repeat {
             // Keep the anchored record, so that the next startup can find it.
             let anchored = member.node.board.featureLevel >= .v0_5 ? anchoredCountInState : .max
@@ -138,7 +144,8 @@ package final class NodeAudit: Sendable {
                     byteCounts.withLock { $0 = (remainingByteCount, unpacked) }
                     try packing.get()
                 }
-                (wasFailing, last) = (false, now)
+                wasFailing = false
+                last = now
             } catch {
                 if !wasFailing { logger.warning("the audit trail is using its reserved space", metadata: ["error": "\(error)"]) }
                 wasFailing = true
@@ -168,7 +175,8 @@ extension Trail {
     package convenience init(
         of node: NodeID, in directory: DataDirectory, _ settings: AuditSettings, store: StateStore, keyring: Keyring, logger: Logger
     ) throws {
-        let (key, anchored) = (keyring.trailKey(of: node), try store.auditAnchor(of: node).head.count)
+        let key = keyring.trailKey(of: node)
+        let anchored = try store.auditAnchor(of: node).head.count
         try self.init(
             path: directory.auditDirectory, key: key, anchored: anchored, failureMode: settings.failureMode,
             recording: try RecordingState(of: node, settings, store: store), logger: logger, clock: { WallClock.now.millisecondsSince1970 })

@@ -34,7 +34,9 @@ struct RestoreSource {
             try directory.lock()
             key = try await seal.key(for: [try SealedKeyring(path: directory.keyringFile)], keyFile: sealKeyFile)
             keyring = try Keyring.open(path: directory.keyringFile, seal: key)
-            (region, report, content) = (try directory.region(), nil, .directory(directory))
+            region = try directory.region()
+            report = nil
+            content = .directory(directory)
             return
         }
         if isSalvage, directory.path.hasSuffix("data.mdb") || access(directory.path + "/data.mdb", F_OK) == 0 {
@@ -44,12 +46,17 @@ struct RestoreSource {
         let backup: Backup
         if isSalvage {
             (backup, key) = try await snapshot.opened(by: seal, sealKeyFile: sealKeyFile)
-            (region, report) = (try Salvage.scope(of: backup).region, nil)
+            region = try Salvage.scope(of: backup).region
+            report = nil
         } else {
             let verified = try await snapshot.verified(by: seal, sealKeyFile: sealKeyFile, schema: schema)
-            (backup, key, region, report) = (verified.backup, verified.key, verified.report.region, verified.report)
+            backup = verified.backup
+            key = verified.key
+            region = verified.report.region
+            report = verified.report
         }
-        (keyring, content) = (backup.keyring, .snapshot(backup, snapshot))
+        keyring = backup.keyring
+        content = .snapshot(backup, snapshot)
     }
 
     /// Returns the directory for a download: the data directory if it exists, otherwise its parent.

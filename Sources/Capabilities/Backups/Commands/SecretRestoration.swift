@@ -95,14 +95,16 @@ struct SecretRestoration {
         if !needsKeys, let name = secret.record.kmsKeyID { try change(.updateSecret(UpdateSecret(secret: reference, kmsKeyID: name))) }
         let cipher = ValueCipher(keyring) { [level] in level }
         for write in plan.writes {
-            let (old, now) = (versions[write.place], WallClock.now)
+            let old = versions[write.place]
+            let now = WallClock.now
             if needsKeys { try use(key: old.key) }
             let version = cipher.newVersion(old.id, old.value, of: arn, at: now, under: secret.material(of: old.id), by: old.author)
             try change(.putSecretValue(PutSecretValue(secret: reference, version: version, stages: write.labels.map { StagingLabel($0) })), at: now)
         }
         if needsKeys { try use(key: secret.record.kmsKeyID ?? "") }
         if let borrower = plan.removePreviousFrom {
-            let (label, id) = (StagingLabel(VersionPlan.previousLabel), versions[borrower].id)
+            let label = StagingLabel(VersionPlan.previousLabel)
+            let id = versions[borrower].id
             let lender = plan.restorePreviousTo.map { versions[$0].id }
             try change(.updateSecretVersionStage(UpdateSecretVersionStage(secret: reference, stage: label, moveTo: lender, removeFrom: id)))
         }

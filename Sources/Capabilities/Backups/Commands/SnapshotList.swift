@@ -85,7 +85,8 @@ extension SnapshotCommands {
             var all = try await transport.send(ListSnapshots())
             while let token = all.nextToken {
                 let page = try await transport.send(ListSnapshots(nextToken: token))
-                (all.snapshots, all.nextToken) = (all.snapshots + page.snapshots, page.nextToken)
+                all.snapshots += page.snapshots
+                all.nextToken = page.nextToken
             }
             return all
         }

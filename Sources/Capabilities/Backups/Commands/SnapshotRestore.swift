@@ -104,7 +104,8 @@ extension SnapshotCommands {
         ) async throws -> (Restored, [String]) {
             let progress = ProgressLine(isSalvage ? "Salvaging" : "Restoring the snapshot")
             defer { progress.end() }
-            let (keyring, region) = (source.keyring, source.region)
+            let keyring = source.keyring
+            let region = source.region
             let store = try directory.openStore(keyring: keyring, region: region, schema: Main.schema)
             let losses = try source.fill(store)
             progress.update("Making the first node")

@@ -16,7 +16,8 @@ enum SnapshotTarget: Equatable {
         guard !S3Address.isMeant(by: name) else {
             throw CommandFailure(description: "only scheduled snapshots go to S3; set snapshot-url on the nodes, or save to a file and upload that")
         }
-        var (status, output) = (stat(), stat())
+        var status = stat()
+        var output = stat()
         let exists = stat(name, &status) == 0
         // `/dev/stdout` may be a file that the shell opened. In that case write to the open file instead of replacing
         // it.

@@ -22,7 +22,9 @@ final class S3Store: SnapshotStore {
     /// - Parameter scratchDirectory: Where uploads and downloads are staged.
     /// - Parameter spareByteCount: The disk space that a download must leave free there.
     init(folder: S3Folder, scratchDirectory: String, spareByteCount: Int) {
-        (self.folder, self.scratchDirectory, self.spareByteCount) = (folder, scratchDirectory, spareByteCount)
+        self.folder = folder
+        self.scratchDirectory = scratchDirectory
+        self.spareByteCount = spareByteCount
     }
 
     var address: String { folder.address.description }

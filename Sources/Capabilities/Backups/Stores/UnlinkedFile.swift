@@ -15,7 +15,8 @@ final class UnlinkedFile: Sendable {
     /// Creates an empty file.
     init(in directory: String) throws(FileFailure) {
         var name = Array("\(directory)/download-XXXXXX".utf8CString)
-        (descriptor, origin) = (mkstemp(&name), directory)
+        descriptor = mkstemp(&name)
+        origin = directory
         guard descriptor >= 0 else { throw FileFailure(operation: .write, path: directory, errno: errno) }
         _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
         unlink(name)
@@ -23,7 +24,8 @@ final class UnlinkedFile: Sendable {
 
     /// Opens an existing file and unlinks it.
     init(taking path: String) throws(FileFailure) {
-        (descriptor, origin) = (open(path, O_RDONLY | O_CLOEXEC), path)
+        descriptor = open(path, O_RDONLY | O_CLOEXEC)
+        origin = path
         guard descriptor >= 0 else { throw FileFailure(operation: .open, path: path, errno: errno) }
         unlink(path)
     }

@@ -31,7 +31,8 @@ struct RootSealTask: Sendable {
 
     /// - Returns: Whether the seal had to be registered.
     private func registerSeal() async throws -> Bool {
-        let (id, store) = (node.member.node.id, node.store)
+        let id = node.member.node.id
+        let store = node.store
         let notice = BackupRecord.NodeSeal(node: id, seal: store.keyring.rootSeal)
         guard level == .v0_5, try store.seals().own[id] == nil, try !store.backups().seals.contains(notice) else { return false }
         _ = try await node.member.change(.backups(.seal(id, notice.seal)))

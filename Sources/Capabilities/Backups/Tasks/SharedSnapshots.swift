@@ -29,7 +29,10 @@ final class SharedSnapshots: Sendable {
     /// Why cleanup failed during this node's last save, and the time of that snapshot.
     private let pruningFailure = Mutex<(at: Timestamp, reason: String)?>(nil)
 
-    init(store: StateStore, settings: BackupSettings, logger: Logger) { (self.store, self.settings, self.logger) = (store, settings, logger) }
+    init(store: StateStore, settings: BackupSettings, logger: Logger) { 
+    self.store = store
+    self.settings = settings
+    self.logger = logger }
 
     /// Returns the naming scheme of the current or most recent schedule; nil if there has never been one.
     private func names(_ backups: BackupRecord) -> SnapshotName? {
@@ -76,7 +79,9 @@ final class SharedSnapshots: Sendable {
         guard let schedule = backups.schedule, let names = names(backups) else {
             throw CommandFailure(description: "the schedule of snapshots has ended")
         }
-        let (snapshotStore, name, count) = (try requireSnapshotStore(), names.text(at: time), Int(schedule.keptCount))
+        let snapshotStore = try requireSnapshotStore()
+        let name = names.text(at: time)
+        let count = Int(schedule.keptCount)
         // Discard only older uploads: a node that has lost the leadership must not abort the next leader's upload.
         let unfinished = await cleanUp { try await snapshotStore.discardUnfinished(names.prefix) { names.isOwn($0) && $0 < name } }
         // Prune before saving too, since the operator may have lowered the count because the disk is full. Leftovers of

@@ -18,7 +18,8 @@ final class SnapshotStoreMonitor: Sendable {
     private let problem = Mutex<String?>(nil)
 
     init(_ snapshots: SharedSnapshots, on node: NodeID, dataDirectory path: String) {
-        (self.snapshots, self.node) = (snapshots, node)
+        self.snapshots = snapshots
+        self.node = node
         dataDirectory = path.hasPrefix("/") ? path.shellQuoted : "ITS_DIRECTORY"
     }
 

@@ -52,7 +52,8 @@ final class ConsoleSite: Site {
 
     func answer(_ request: borrowing HTTPRequest, in context: SiteContext, on eventLoop: any EventLoop) -> Answer? {
         if request.pathIs("/") { return Self.isFromBrowser(request) ? .now(Self.redirect) : nil }
-        let (method, path) = (request.method, request.path)
+        let method = request.method
+        let path = request.path
         guard method == "GET" || method == "HEAD", path == Self.root || path.hasPrefix("\(Self.root)/") else { return nil }
         return .now(byPath[path] ?? Self.response("There is no such page. The console is at \(Self.root).\n", status: 404))
     }

@@ -49,10 +49,12 @@ struct AccessCommands: AsyncParsableCommand {
         }
 
         private func explainRefusals() async throws {
-            let (context, transport) = (try Self.context(facts), try options.connect())
+            let context = try Self.context(facts)
+            let transport = try options.connect()
             let search = SearchAuditRecords(
                 principal: principal, secret: resource, action: action, outcome: AuditOutcome.denied.rawValue, requestId: requestId)
-            var (reader, refusals) = (try await TrailReader(transport, command: "explain"), [PastRefusal]())
+            var reader = try await TrailReader(transport, command: "explain")
+            var refusals = [PastRefusal]()
             for record in try await reader.newest(requestId == nil ? 5 : 1, of: search) {
                 refusals.append(try await PastRefusal(record, using: transport, context: context))
             }

@@ -35,13 +35,16 @@ struct PastRefusal: Encodable {
         let event = try JSONDecoder().decode(Event.self, from: Data(record.cloudTrailEvent.utf8))
         let denied = event.additionalEventData.denied?.first
         let batchMessage = denied.map { "In a batch, not authorized to perform: secretsmanager:GetSecretValue on resource: \($0)" }
-        (requestId, time, message) = (event.requestID, record.time, event.errorMessage ?? batchMessage ?? "")
+        requestId = event.requestID
+        time = record.time
+        message = event.errorMessage ?? batchMessage ?? ""
         // A call may need several permissions; AWS's error message names the missing one.
         let words = message.split(separator: " ").map(String.init)
         func word(after mark: String) -> String? { words.drop { $0 != mark }.dropFirst().first }
         let named = word(after: "resource:").flatMap { $0.hasPrefix("arn:") ? $0 : nil }
         var context = context
-        let (session, isSignIn) = (event.userIdentity.sessionContext, record.service == "signin")
+        let session = event.userIdentity.sessionContext
+        let isSignIn = record.service == "signin"
         let facts = [
             ("aws:SourceIp", record.address), ("aws:UserAgent", event.userAgent), ("aws:SourceIdentity", session?.sourceIdentity),
             ("aws:MultiFactorAuthPresent", session?.attributes?["mfaAuthenticated"]),

@@ -1,6 +1,7 @@
 /// A pattern with the wildcards of policies. A policy variable can have any value, so it counts as `*`.
 struct Glob {
-    private static let (any, one) = (UInt8(ascii: "*"), UInt8(ascii: "?"))
+    private static let any = UInt8(ascii: "*")
+    private static let one = UInt8(ascii: "?")
 
     private var bytes: [UInt8] = []
     private(set) var variables: [String] = []
@@ -25,7 +26,8 @@ struct Glob {
         for i in 0...bytes.count {
             var next = [Bool](repeating: false, count: reached.count)
             for j in reached.indices where reached[j] {
-                let (mine, theirs) = (i < bytes.count ? bytes[i] : nil, j < other.bytes.count ? other.bytes[j] : nil)
+                let mine = i < bytes.count ? bytes[i] : nil
+                let theirs = j < other.bytes.count ? other.bytes[j] : nil
                 if mine == Self.any || theirs == Self.any {
                     next[j] = true
                     if theirs != nil { reached[j + 1] = true }

@@ -30,7 +30,8 @@ struct RemainingAccess {
     }
 
     private mutating func searchSecrets(for principal: String, _ grant: SecretGrant, _ client: CommandClient) async throws {
-        var (token, count) = (String?.none, 0)
+        var token = String?.none
+        var count = 0
         repeat {
             let page = try await Grantee.retrying { try await client.secretsManager("ListSecrets") { Self.list(grant.pattern, after: token, &$0) } }
             for secret in page.list("SecretList") {

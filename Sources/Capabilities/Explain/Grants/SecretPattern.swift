@@ -27,7 +27,8 @@ struct SecretPattern {
     }
 
     private static func describesCaller(_ variable: String) -> Bool {
-        let (key, tags) = (variable.lowercased(), "aws:principaltag/")
+        let key = variable.lowercased()
+        let tags = "aws:principaltag/"
         return variables.contains { $0.lowercased() == key } || (key.hasPrefix(tags) && SecretName(String(key.dropFirst(tags.count))) != nil)
     }
 

@@ -45,7 +45,8 @@ struct AnalyzedPrincipal: RequestOrigin {
 
     /// Whether the key's value is unknown here, or varies between this principal's calls regardless of their input.
     func isUndetermined(_ key: ConditionKey) -> Bool {
-        let (isAnybody, hasSessions) = ([.account, .public].contains(name.kind), name.kind == .role || localCaller == nil || name.kind == .session)
+        let isAnybody = [.account, .public].contains(name.kind)
+        let hasSessions = name.kind == .role || localCaller == nil || name.kind == .session
         switch key {
         case .known(.currentTime), .known(.epochTime), .known(.sourceIP), .known(.userAgent), .known(.referer): return true
         // Users, too, can call with temporary credentials.

@@ -11,7 +11,9 @@ struct ListSecretAccess: AdminQuery {
     static let cost = CostClass.scan
     static let requiresQuorum = true
     /// A page ends after the principal that makes it reach one of these limits.
-    private static let (entriesMax, byteCountMax, timeMax) = (200, 1 << 20, Swift.Duration.seconds(2))
+    private static let entriesMax = 200
+    private static let byteCountMax = 1 << 20
+    private static let timeMax = Swift.Duration.seconds(2)
 
     /// The secret's name or ARN.
     let secret: String
@@ -58,13 +60,15 @@ struct ListSecretAccess: AdminQuery {
         var page = SecretAccess(secret: analyzer.facts.arn, notes: analyzer.notes)
         let rest = try analyzer.candidates().filter { name in nextToken.map { name.sortKey > $0 } ?? true }
         let deadline = ContinuousClock.now + Self.timeMax
-        var (trust, byteCount) = (RoleTrustAnalyzer(analyzer.directory), 0)
+        var trust = RoleTrustAnalyzer(analyzer.directory)
+        var byteCount = 0
         for (number, name) in rest.enumerated() {
             var isFull = number > 0 && (page.principals.count >= Self.entriesMax || byteCount >= Self.byteCountMax || .now >= deadline)
             if !isFull, let party = try analyzer.directory.resolve(name), var entry = try analyzer.entry(for: party) {
                 if let role = party.role {
                     let (trusted, end) = try trust.trusted(by: role, until: deadline)
-                    (entry.assumedBy, entry.assumedByIsTruncated) = (trusted, end != .complete)
+                    entry.assumedBy = trusted
+                    entry.assumedByIsTruncated = end != .complete
                     // Defer this role to the next page, which has its full time limit for it.
                     isFull = end == .outOfTime && number > 0
                 }

@@ -68,7 +68,8 @@ struct PrincipalDirectory {
         let other = ResourceName(arn: name.text)?.account ?? Principal.anonymous.account
         guard let otherID = AccountID(other) else { return nil }
         let path = name.text.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).last?.split(separator: "/").map(String.init) ?? []
-        let (now, last) = (services.now(), path.last ?? "")
+        let now = services.now()
+        let last = path.last ?? ""
         func session(_ source: Session.Source, _ name: String) -> Principal {
             let second = now.millisecondsSince1970 / 1_000
             return Principal(
@@ -81,7 +82,8 @@ struct PrincipalDirectory {
             principal = session(.role(id: name.id ?? "", name: last), QueriedCaller.anySession)
             caller = .roleSession(arn: principal.arn, roleID: name.id)
         case ("assumed-role", 3):
-            (principal, arn) = (session(.role(id: "", name: path[1]), last), "arn:\(partition):iam::\(other):role/\(path[1])")
+            principal = session(.role(id: "", name: path[1]), last)
+            arn = "arn:\(partition):iam::\(other):role/\(path[1])"
             caller = .roleSession(arn: principal.arn, roleID: nil)
         case ("federated-user", 2):
             principal = session(.federatedUser(of: nil), last)

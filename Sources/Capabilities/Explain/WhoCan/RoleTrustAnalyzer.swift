@@ -9,7 +9,8 @@ struct RoleTrustAnalyzer {
 
     /// The maximum number of principals that are listed for one role.
     private static let trustedMax = 100
-    private static let (assumeRole, assumeRoleWithWebIdentity) = (Action("sts:AssumeRole"), Action("sts:AssumeRoleWithWebIdentity"))
+    private static let assumeRole = Action("sts:AssumeRole")
+    private static let assumeRoleWithWebIdentity = Action("sts:AssumeRoleWithWebIdentity")
     private static let policyLabel = "the role's trust policy"
 
     private let directory: PrincipalDirectory

@@ -33,8 +33,10 @@ struct SecretAccessAnalyzer {
         guard let stored = try store.protection(of: address), let record = try store.record(at: address, withDeprecated: true),
             let account = try services.identities.account(record.account)
         else { return nil }
-        (facts, directory) = (services.identities.facts(of: stored), PrincipalDirectory(services: services, account: account))
-        (self.record, self.onlyAccount) = (record, onlyAccount)
+        facts = services.identities.facts(of: stored)
+        directory = PrincipalDirectory(services: services, account: account)
+        self.record = record
+        self.onlyAccount = onlyAccount
         let names = services.offered.flatMap { service in
             service.operations.filter { $0 is any SecretIDOperation.Type && ($0 is GetSecretValue.Type || !$0.isReadOnly && !$0.isRecordedAsRead) }
                 .map { "\(service.name):\($0.action)" }

@@ -44,38 +44,56 @@ package struct QueriedCaller: RequestOrigin {
         let (kind, identityID): (Principal.Kind, String?)
         switch (fields[2], path[0], path.count) {
         case ("iam", "root", 1):
-            (kind, identityID, displayName) = (.root, nil, "the root of the account \(id)")
+            kind = .root
+            identityID = nil
+            displayName = "the root of the account \(id)"
         case ("iam", "user", 2...):
             let user = try Self.find("user", path[path.count - 1], arn, in: id) { name throws(IdentityFailure) in
                 try account.identities.user(.name(name)).identity
             }
-            (kind, identityID, displayName) = (.user(Principal.User(id: user.id, name: user.name, path: user.path)), user.id, "the user \(user.name)")
+            kind = .user(Principal.User(id: user.id, name: user.name, path: user.path))
+            identityID = user.id
+            displayName = "the user \(user.name)"
         case ("iam", "role", 2...):
             let role = try Self.find("role", path[path.count - 1], arn, in: id) { name throws(IdentityFailure) in
                 try account.identities.role(name).identity
             }
-            (kind, identityID, displayName) = (Self.session(Self.anySession, in: role, at: now), role.id, "the role \(role.name)")
+            kind = Self.session(Self.anySession, in: role, at: now)
+            identityID = role.id
+            displayName = "the role \(role.name)"
         case ("sts", "assumed-role", 3):
             let role = try Self.find("role", path[1], nil, in: id) { name throws(IdentityFailure) in try account.identities.role(name).identity }
-            (kind, identityID, displayName) = (Self.session(path[2], in: role, at: now), role.id, "the role \(role.name)")
+            kind = Self.session(path[2], in: role, at: now)
+            identityID = role.id
+            displayName = "the role \(role.name)"
         default: throw invalidPrincipal
         }
         principal = Principal(kind, in: id.description, accessKeyID: "", partition: scope.partition)
-        (self.now, self.account, region) = (now, account, scope.region)
+        self.now = now
+        self.account = account
+        region = scope.region
         sources = identityID.map(account.identities.policySources) ?? []
     }
 
     /// Represents the caller of a real call, in order to evaluate another call for it.
     package init(of call: Call, in account: IdentityDirectory.Account) {
-        (principal, now, region, self.account, displayName, sources) = (call.principal, call.now, call.region, account, call.principal.arn, [])
+        principal = call.principal
+        now = call.now
+        region = call.region
+        self.account = account
+        displayName = call.principal.arn
+        sources = []
     }
 
     /// Returns a copy of this role session that belongs to the given signed-in person.
     package func signedIn(as person: SignedInPerson, _ signIn: Session.SignIn, _ identity: Session.WebIdentity, partition: String) -> QueriedCaller {
         guard var session = principal.session else { return self }
-        (session.signIn, session.sourceIdentity, session.webIdentity) = (signIn, signIn.person, identity)
+        session.signIn = signIn
+        session.sourceIdentity = signIn.person
+        session.webIdentity = identity
         var caller = self
-        (caller.principal, caller.person) = (Principal(.session(session), in: principal.account, accessKeyID: "", partition: partition), person)
+        caller.principal = Principal(.session(session), in: principal.account, accessKeyID: "", partition: partition)
+        caller.person = person
         return caller
     }
 

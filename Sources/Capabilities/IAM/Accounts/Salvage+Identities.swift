@@ -7,7 +7,8 @@ extension Salvage {
     /// Disables every identity that has lost a policy, a group or a boundary, and disables an account that may have
     /// been disabled before.
     func salvageIdentities() throws {
-        let (table, lost) = (store.tables.identities, lost(store.tables.identities))
+        let table = store.tables.identities
+        let lost = lost(store.tables.identities)
         if !lost.isEmpty, lost.keys.isEmpty { report("users, groups, roles and policies", "some of unknown names may be lost") }
         for account in try store.accounts() {
             let prefix = StateKeys.account(account).array

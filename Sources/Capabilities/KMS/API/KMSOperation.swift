@@ -76,7 +76,8 @@ private final class SubjectResource<Subject: KMSSubject>: CapabilityResource {
     let found: Subject.Found?
 
     init(found: Subject.Found? = nil, _ subject: @escaping @Sendable (Call) throws(APIError) -> Subject) {
-        (self.subject, self.found) = (subject, found)
+        self.subject = subject
+        self.found = found
     }
 
     /// An account root has only the permissions on a key that the key policy gives it.

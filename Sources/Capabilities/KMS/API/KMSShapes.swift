@@ -82,7 +82,9 @@ struct KeyListInput: InputStructure {
     let keyID: String
     let paging: KMSPaging
 
-    init(reading members: inout Members) { (keyID, paging) = (members.required("KeyId", KMSShapes.keyID), KMSPaging(reading: &members)) }
+    init(reading members: inout Members) { 
+    keyID = members.required("KeyId", KMSShapes.keyID)
+    paging = KMSPaging(reading: &members) }
 }
 
 /// `Limit` and `Marker` (kms-api.md 5.4).
@@ -117,7 +119,8 @@ struct KMSPaging: InputStructure {
         _ name: StaticString, _ items: [Item], of subject: String, defaultLimit count: Int, _ call: Call, sortKey: (Item) -> String,
         write: @escaping @Sendable (inout JSONWriter, Item) -> Void
     ) throws(APIError) -> PlainOutput {
-        let (scope, tokens) = (call.pageScope([subject]), call.services.pageTokens)
+        let scope = call.pageScope([subject])
+        let tokens = call.services.pageTokens
         var rest = items[...]
         if let last = try cursor(of: subject, call) { rest = rest.drop { !last.lexicographicallyPrecedes(sortKey($0).utf8) } }
         let page = Array(rest.prefix(limit.map { Int($0) } ?? count))

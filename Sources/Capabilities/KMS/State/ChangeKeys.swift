@@ -14,7 +14,9 @@ package struct ChangeKeys: Equatable, Sendable {
     package var revocation: Revocation?
 
     package init(basis: AccessBasis, changes: [KeyChange], revocation: Revocation? = nil) {
-        (self.basis, self.changes, self.revocation) = (basis, changes, revocation)
+        self.basis = basis
+        self.changes = changes
+        self.revocation = revocation
     }
 }
 

@@ -10,7 +10,8 @@ package struct KeyID: Hashable, Sendable {
     /// Creates an ID with a version 4 UUID (RFC 9562, section 5.4).
     package static func random(in account: AccountID) -> KeyID {
         let bits = SecureRandom.identifier()
-        let (high, low): (UInt64, UInt64) = (bits.high & ~0xF000 | 0x4000, bits.low >> 2 | 0x8000_0000_0000_0000)
+        let high: UInt64 = bits.high & ~0xF000 | 0x4000
+        let low: UInt64 = bits.low >> 2 | 0x8000_0000_0000_0000
         return KeyID(account: account, number: UInt128(high) << 64 | UInt128(low))
     }
 
@@ -115,9 +116,13 @@ package enum KeyName: Hashable, Sendable {
     }
 
     private static func parse(_ whole: NameBytes, for account: AccountID, in scope: ARNScope) throws(KeyFailure) -> KeyName {
-        var (owner, rest, isKey) = (account, whole, false)
+        var owner = account
+        var rest = whole
+        var isKey = false
         if rest.skip("arn:") {
-            let (partition, service, region) = (rest.take(until: ":"), rest.take(until: ":"), rest.take(until: ":"))
+            let partition = rest.take(until: ":")
+            let service = rest.take(until: ":")
+            let region = rest.take(until: ":")
             let named = AccountID(rest.take(until: ":"))
             isKey = rest.skip("key/")
             guard partition == scope.partition, service == "kms", !region.isEmpty, let named, isKey || rest.starts(with: "alias/".utf8) else {

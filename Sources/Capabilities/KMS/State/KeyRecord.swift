@@ -14,7 +14,9 @@ package struct KeyRecord: Equatable, Sendable {
         /// When rotation was enabled, or when the last scheduled rotation ran.
         package var since: Timestamp
 
-        package init(days: UInt16, since: Timestamp) { (self.days, self.since) = (days, since) }
+        package init(days: UInt16, since: Timestamp) { 
+        self.days = days
+        self.since = since }
 
         package var next: Timestamp { since.adding(days: Int(days)) }
     }
@@ -35,7 +37,10 @@ package struct KeyRecord: Equatable, Sendable {
     /// One entry for each generation after the first.
     package var rotations: [Rotation] = []
 
-    package init(id: KeyID, createdAt: Timestamp, policy: String) { (self.id, self.createdAt, self.policy) = (id, createdAt, policy) }
+    package init(id: KeyID, createdAt: Timestamp, policy: String) { 
+    self.id = id
+    self.createdAt = createdAt
+    self.policy = policy }
 
     /// The generation used for encryption.
     package var newest: KeyGeneration { KeyGeneration(key: id, number: rotations.count + 1) }
@@ -62,7 +67,10 @@ package struct KeyAlias: Equatable, Sendable {
     package let changedAt: Timestamp
 
     package init(name: String, key: KeyID, createdAt: Timestamp, changedAt: Timestamp) {
-        (self.name, self.key, self.createdAt, self.changedAt) = (name, key, createdAt, changedAt)
+        self.name = name
+        self.key = key
+        self.createdAt = createdAt
+        self.changedAt = changedAt
     }
 }
 
@@ -86,12 +94,15 @@ package struct KeyGrant: Equatable, Sendable {
         /// Whether the context must contain no other pairs.
         package let isExact: Bool
 
-        package init(_ context: EncryptionContext, isExact: Bool) { (self.context, self.isExact) = (context, isExact) }
+        package init(_ context: EncryptionContext, isExact: Bool) { 
+        self.context = context
+        self.isExact = isExact }
 
         /// As in AWS, names are case-insensitive here (see `GrantConstraints` in the API model).
         package func isSatisfied(_ other: EncryptionContext) -> Bool {
             func folded(_ pair: Tag) -> Tag { Tag(key: TagKey(pair.key.rawValue.lowercased()), value: pair.value) }
-            let (wanted, given) = (context.pairs.map(folded), other.pairs.map(folded))
+            let wanted = context.pairs.map(folded)
+            let given = other.pairs.map(folded)
             return wanted.allSatisfy { given.contains($0) } && (!isExact || given.allSatisfy { wanted.contains($0) })
         }
     }
@@ -102,7 +113,9 @@ package struct KeyGrant: Equatable, Sendable {
         package let operations: [String]
         package let constraint: Constraint?
 
-        package init(operations: [String], constraint: Constraint?) { (self.operations, self.constraint) = (operations, constraint) }
+        package init(operations: [String], constraint: Constraint?) { 
+        self.operations = operations
+        self.constraint = constraint }
 
         /// Whether this scope allows everything that `other` allows.
         package func covers(_ other: Scope) -> Bool {
@@ -126,6 +139,10 @@ package struct KeyGrant: Equatable, Sendable {
     package var retiringPrincipal: String?
 
     package init(key: KeyID, issuer: AccountID, createdAt: Timestamp, grantee: String, scope: Scope) {
-        (self.key, self.issuer, self.createdAt, self.grantee, self.scope) = (key, issuer, createdAt, grantee, scope)
+        self.key = key
+        self.issuer = issuer
+        self.createdAt = createdAt
+        self.grantee = grantee
+        self.scope = scope
     }
 }

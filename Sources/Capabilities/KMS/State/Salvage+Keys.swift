@@ -12,7 +12,8 @@ extension Salvage {
     func salvageKeys() throws {
         let tables = store.tables
         reportLostRows(of: tables.keys, content: "KMS keys, aliases and grants")
-        var (keptKeys, keptMaterial) = (Set<KeyID>(), Set<[UInt8]>())
+        var keptKeys = Set<KeyID>()
+        var keptMaterial = Set<[UInt8]>()
         for key in try store.keys(where: { _ in true }) {
             try store.environment.write { txn in
                 try recreateAccountRow(key.id.account, in: &txn)

@@ -19,7 +19,8 @@ package struct KeySweeper: LeaderTask {
 
     /// A change that is rejected because its account changed concurrently is retried in the next sweep.
     func sweep(with state: StateHandle) async throws {
-        let (store, now) = (state.store, state.now)
+        let store = state.store
+        let now = state.now
         let heldThrough = try store.deletionHold(at: now)?.through
         func isDue(_ key: KeyRecord) -> Bool { key.isDue(at: now) && heldThrough.map(key.isDeletionDue(by:)) != true }
         for due in try store.keys(where: isDue) where !Task.isCancelled {

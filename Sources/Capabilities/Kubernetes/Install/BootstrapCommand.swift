@@ -14,7 +14,8 @@ struct BootstrapCommand: AsyncParsableCommand {
     /// Must match the limit in the chart's schema.
     private static let nodesMax = 7
     private static let audience = "sts.amazonaws.com"
-    private static let (keyIDName, secretName) = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")
+    private static let keyIDName = "AWS_ACCESS_KEY_ID"
+    private static let secretName = "AWS_SECRET_ACCESS_KEY"
 
     static let configuration = CommandConfiguration(
         commandName: "bootstrap", abstract: "Create the keys of a new cluster, and register Kubernetes as an issuer of web identities.",

@@ -18,7 +18,8 @@ struct TestCommand: AsyncParsableCommand {
             throw CommandFailure(description: "no access key: put AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY into the administrator's Secret")
         }
         let key = AccessCredentials(accessKeyID: id, secret: secret)
-        let (token, value) = (UUID().uuidString.lowercased(), FetchedSecretValue(isText: false, bytes: .random(count: 32)))
+        let token = UUID().uuidString.lowercased()
+        let value = FetchedSecretValue(isText: false, bytes: .random(count: 32))
         let name = "conclave/helm-test-\(token)"
         try await cluster.connect(authority: nil) { connection in
             @discardableResult

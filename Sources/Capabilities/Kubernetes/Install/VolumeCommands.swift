@@ -16,7 +16,8 @@ struct ReportCommand: AsyncParsableCommand {
         let plan = try ChartPlan.required()
         // A node that already has data can start without the API server.
         guard PodVolume(try DataDirectory(flag: nil)).isEmpty else { return }
-        let (kubernetes, ordinal) = (KubernetesClient(plan: plan), try plan.ownOrdinal())
+        let kubernetes = KubernetesClient(plan: plan)
+        let ordinal = try plan.ownOrdinal()
         InstallWait.exitOnSignal()
         try await InstallWait.retry {
             let record = try await kubernetes.record()
@@ -40,7 +41,8 @@ struct PrepareCommand: AsyncParsableCommand {
         let plan = try ChartPlan.required()
         let volume = PodVolume(try DataDirectory(flag: nil))
         guard volume.isEmpty else { return }
-        let (kubernetes, ordinal) = (KubernetesClient(plan: plan), try plan.ownOrdinal())
+        let kubernetes = KubernetesClient(plan: plan)
+        let ordinal = try plan.ownOrdinal()
         InstallWait.exitOnSignal()
         let createsCluster = try await InstallWait.retry {
             try Self.checkIsMounted("seal-key-file")

@@ -26,7 +26,8 @@ struct ReleaseReconciler: LeaderTask {
     }
 
     private func reconcile() async throws {
-        let (set, record) = (try await kubernetes.statefulSet(), try await kubernetes.record())
+        let set = try await kubernetes.statefulSet()
+        let record = try await kubernetes.record()
         await failures.attempt("replicas") { if let count = set.nodeCount { try await shrink(to: count) } }
         await failures.attempt("region") { try plan.check(region: node.store.scope.region) }
         await failures.attempt("account") { try plan.check(accounts: try node.store.accounts().map(\.description)) }

@@ -42,7 +42,9 @@ struct LeaveCommand: AsyncParsableCommand {
     /// pod's grace period does.
     func run() async throws {
         let plan = try ChartPlan.required()
-        let (kubernetes, ordinal, drainDeadline) = (KubernetesClient(plan: plan), try plan.ownOrdinal(), ContinuousClock.now + Self.drainTime)
+        let kubernetes = KubernetesClient(plan: plan)
+        let ordinal = try plan.ownOrdinal()
+        let drainDeadline = ContinuousClock.now + Self.drainTime
         // Failed calls are ignored: after an uninstall there is no response, and during a scale-down one failure must
         // not stop a voter.
         var isSurplus = false

@@ -29,7 +29,8 @@ enum GetParameterHistory: ReadOperation {
     static func key(of input: Input, _ call: Call) -> ResourceKey? { call.parameters.first?.resource }
 
     static func read(_ input: Input, _ call: Call, _ rights: CallerRights) throws(APIError) -> ByteBuffer {
-        let (reader, id) = (ParameterReader(call, rights), try RequestedParameter(input.name, .nameOrARN).id(call))
+        let reader = ParameterReader(call, rights)
+        let id = try RequestedParameter(input.name, .nameOrARN).id(call)
         let arn = id.arn(in: call.services.scope)
         let (record, versions, scope) = try reader.query { txn in
             guard let record = try reader.find(id, arn, for: .getParameterHistory, in: txn) else { throw APIError.parameterNotFound }

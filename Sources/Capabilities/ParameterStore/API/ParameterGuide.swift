@@ -23,7 +23,8 @@ final class ParameterGuide: ResourceExplainer, DescribedResources {
         guard action.name != "ssm:\(DescribeParameters.name)" else {
             throw OperatorError("\(action.name) concerns no parameter in particular: ask with --resource '*'")
         }
-        let (scope, arnPrefix) = (store.scope, store.scope.parameterARN(account: account, "/"))
+        let scope = store.scope
+        let arnPrefix = store.scope.parameterARN(account: account, "/")
         let given = String(text.trimmingPrefix("ssm:"))
         let arn = given.hasPrefix("arn:") ? given : arnPrefix + given.trimmingPrefix("/")
         guard let name = action == .getParametersByPath ? ResourceName(parameterPath: arn) : ResourceName(arn: arn) else {

@@ -27,7 +27,8 @@ enum LabelParameterVersion: Operation {
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try RequestedParameter(input.name, .name).id(call)) }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        let (id, labels) = (try RequestedParameter(input.name, .name).id(call), input.labels.distinct)
+        let id = try RequestedParameter(input.name, .name).id(call)
+        let labels = input.labels.distinct
         return try call.propose(.label(id, version: input.version, labels.filter(isValid))).map { result throws(APIError) in
             guard case .labelled(let version, _, _)? = try result.mapError({ $0.apiError(about: id.name, sentAs: input.name) }).get() else {
                 throw .internalFailure
@@ -60,7 +61,8 @@ enum UnlabelParameterVersion: Operation {
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try RequestedParameter(input.name, .name).id(call)) }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        let (id, labels) = (try RequestedParameter(input.name, .name).id(call), input.labels.distinct)
+        let id = try RequestedParameter(input.name, .name).id(call)
+        let labels = input.labels.distinct
         let valid = labels.filter(LabelParameterVersion.isValid)
         return try call.propose(.unlabel(id, version: input.version, valid)).map { result throws(APIError) in
             guard case .unlabelled(let flags)? = try result.mapError({ $0.apiError(about: id.name, sentAs: input.name) }).get() else {

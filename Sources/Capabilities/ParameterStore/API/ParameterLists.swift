@@ -100,8 +100,10 @@ enum DescribeParameters: Operation {
             throw .invalid("You can use either Filters or ParameterFilters in a single request.")
         }
         let given = input.filters + input.legacyFilters
-        let (filters, scope) = (try ParameterFilters(given, keys: [.path, .name, .type, .keyID, .tier, .dataType, .tag]), given.flatMap(\.tokenScope))
-        let (account, last) = (call.account, try call.cursor(in: input.token, scope))
+        let filters = try ParameterFilters(given, keys: [.path, .name, .type, .keyID, .tier, .dataType, .tag])
+        let scope = given.flatMap(\.tokenScope)
+        let account = call.account
+        let last = try call.cursor(in: input.token, scope)
         // Parameters cannot be shared between accounts, so the list of shared ones is empty.
         let range = input.wantsShared ? .names([]) : filters.range
         return try call.readOffloaded { store in

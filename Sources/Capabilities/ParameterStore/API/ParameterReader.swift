@@ -14,7 +14,9 @@ struct ParameterReader {
     let call: Call
     let rights: CallerRights
 
-    init(_ call: Call, _ rights: CallerRights) { (self.call, self.rights) = (call, rights) }
+    init(_ call: Call, _ rights: CallerRights) { 
+    self.call = call
+    self.rights = rights }
 
     /// No policy can deny an account root access to its own parameters.
     private var isRoot: Bool { call.principal.hasRootKey }
@@ -69,7 +71,8 @@ struct ParameterReader {
     /// Whether GetParameter, GetParameters or GetParametersByPath would return the parameter to the caller. KMS
     /// permissions are not checked, since reads without decryption need none.
     func canRead(_ id: ParameterID, tags: [Tag]) throws(APIError) -> Bool {
-        let (arn, path) = (id.arn(in: call.services.scope), id.name.path)
+        let arn = id.arn(in: call.services.scope)
+        let path = id.name.path
         if isAllowed(.getParameter, on: arn, tags: tags) || isAllowed(.getParameters, on: arn, tags: tags) { return true }
         let ancestors = path.indices.filter { path[$0] == "/" }.map { String(path[...$0]) }
         for (prefix, isRecursive) in ancestors.suffix(1).map({ ($0, false) }) + ancestors.map({ ($0, true) }) {

@@ -15,7 +15,9 @@ final class ParameterResource: CapabilityResource {
     private let tags: [Tag]
     private let didPolicyReadTags = Atomic(false)
 
-    init(_ ids: [ParameterID], tags: [Tag] = []) { (self.ids, self.tags) = (ids, tags) }
+    init(_ ids: [ParameterID], tags: [Tag] = []) { 
+    self.ids = ids
+    self.tags = tags }
 
     /// A parameter has no resource policy, and ``RequestedParameter/id(_:)`` rejects parameters of other accounts.
     func canRestrictRoot(_ call: Call) -> Bool { false }

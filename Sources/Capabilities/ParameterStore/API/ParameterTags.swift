@@ -148,7 +148,8 @@ enum ListTagsForResource: ReadOperation {
     static func key(of input: TaggedResource, _ call: Call) -> ResourceKey? { call.parameters.first?.resource }
 
     static func read(_ input: TaggedResource, _ call: Call, _ rights: CallerRights) throws(APIError) -> ByteBuffer {
-        let (reader, id) = (ParameterReader(call, rights), try input.id(call))
+        let reader = ParameterReader(call, rights)
+        let id = try input.id(call)
         let record = try reader.query { txn in try reader.find(id, id.arn(in: call.services.scope), for: .listTagsForResource, in: txn) }
         guard let tags = record?.tags else { throw .invalidResourceID }
         return PlainOutput { $0.member("TagList", tags) }.encoded

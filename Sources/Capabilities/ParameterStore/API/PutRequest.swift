@@ -21,7 +21,8 @@ struct PutRequest: Sendable {
     private let characterCount: Int
 
     init(_ input: PutParameter.Input, _ id: ParameterID, now: Timestamp) throws(APIError) {
-        (self.input, self.id) = (input, id)
+        self.input = input
+        self.id = id
         type = ParameterType.allCases.first { $0.name == input.type }
         tier = input.tier.map { name in ParameterTier.allCases.first { $0.name == name }.map(Tier.fixed) ?? .intelligent }
         guard input.keyID == nil || type ?? .secureString == .secureString else { throw .keyWithoutSecureString }

@@ -25,15 +25,20 @@ struct RequestedParameter: Sendable {
         if form != .name, text.utf8.starts(with: "arn:".utf8), case let fields = text.fields(max: 6), fields.count == 6 {
             guard fields[2] == "ssm" else { throw .invalid("Incorrect service in: \(text)") }
             guard fields[5].hasPrefix("parameter/") else { throw .invalid("Incorrect resource type \(fields[5].prefix { $0 != "/" }) in: \(text)") }
-            (arn, text) = ((text, fields[1], fields[3], fields[4]), String(fields[5].dropFirst("parameter".count)))
+            arn = (text, fields[1], fields[3], fields[4])
+            text = String(fields[5].dropFirst("parameter".count))
         }
         if form == .withSelector, text.utf8.contains(UInt8(ascii: ":")) {
             let fields = text.fields(max: 3)
             guard fields.count == 2, !fields[1].isEmpty else { throw .malformedSelector }
-            (text, selector) = (fields[0], fields[1])
+            text = fields[0]
+            selector = fields[1]
         }
         guard let name = try? ParameterName(text), !name.begins(with: "ssm") else { throw .malformedName }
-        (self.name, spelling, self.selector, self.arn) = (name, arn == nil ? text : name.displayName, selector, arn)
+        self.name = name
+        spelling = arn == nil ? text : name.displayName
+        self.selector = selector
+        self.arn = arn
     }
 
     /// - Throws: If the ARN names another region or account. Parameters cannot be shared.

@@ -45,7 +45,8 @@ enum SearchParameters: Operation {
     static func isUnprivileged(_ record: AuditFields) -> Bool { !record.all(.detail).contains { $0.hasPrefix(foundDetail) } }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        let (scope, tokens) = (call.pageScope([input.prefix, input.text, String(input.groupsByFolder)]), call.services.pageTokens)
+        let scope = call.pageScope([input.prefix, input.text, String(input.groupsByFolder)])
+        let tokens = call.services.pageTokens
         let cursor = try input.token.map { token throws(APIError) in try tokens.hiddenCursor(in: token, scope, now: call.now) }
         let search = ParameterSearch(
             in: call.account, prefix: input.prefix, text: input.text, groupsByFolder: input.groupsByFolder, limit: input.limit, from: cursor)
@@ -78,7 +79,8 @@ enum SearchParameters: Operation {
     /// newer than the permissions that were checked.
     private static func advance(_ before: ParameterSearch, _ call: Call) throws(APIError) -> (ParameterSearch, [PlainOutput]) {
         try call.services.authorizer.withStableRights(of: call) { rights throws(APIError) in
-            let (reader, check) = (ParameterReader(call, rights), try AccessCheck(call, rights, on: .any) { _ in nil })
+            let reader = ParameterReader(call, rights)
+            let check = try AccessCheck(call, rights, on: .any) { _ in nil }
             // A caller that is explicitly denied listing parameters must not be able to list them this way either.
             for action in [Action("conclave:\(name)"), .describeParameters] where try check.isDenied(action) { try check.require(action) }
             let canDescribe = try check.isAllowed(.describeParameters)
@@ -91,7 +93,8 @@ enum SearchParameters: Operation {
 
     /// Builds a result entry with only the members that the caller could get from another call.
     private static func entry(of record: ParameterRecord, _ reader: ParameterReader, canDescribe: Bool) -> PlainOutput {
-        let (arn, version) = (record.id.arn(in: reader.call.services.scope), record.current)
+        let arn = record.id.arn(in: reader.call.services.scope)
+        let version = record.current
         let hasDetails = canDescribe || reader.isAllowed(.getParameterHistory, on: arn, tags: record.tags)
         let hasTags = reader.isAllowed(.listTagsForResource, on: arn, tags: record.tags)
         return PlainOutput { json in

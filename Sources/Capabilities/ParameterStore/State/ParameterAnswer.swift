@@ -44,7 +44,8 @@ enum ParameterAnswer: StateAnswer {
         case 1: self = .version(try reader.number())
         case 2: self = .deleted(try optionals(&reader) { reader throws(DecodingFailure) in try reader.enumCase() })
         case 3:
-            let (version, type) = (try reader.number(Int64.self), try reader.enumCase() as ParameterType)
+            let version = try reader.number(Int64.self)
+            let type = try reader.enumCase() as ParameterType
             self = .labelled(version: version, type, from: try optionals(&reader) { reader throws(DecodingFailure) in try reader.number() })
         case 4: self = .unlabelled(try reader.list(max: ParameterCommand.countMax) { reader throws(DecodingFailure) in try reader.flag() })
         default: throw .unknownValue

@@ -154,7 +154,8 @@ extension ByteReader {
     private static let ciphertextBytesMax = ParameterTier.advanced.charactersMax * StateLimits.bytesPerCharacter + 1_024
 
     mutating func parameterID() throws(DecodingFailure) -> ParameterID {
-        let (account, path) = (try account(), try text(max: ParameterName.byteCountMax))
+        let account = try account()
+        let path = try text(max: ParameterName.byteCountMax)
         guard path.utf8.first == ParameterName.slash, let name = try? ParameterName(path) else { throw .malformedText }
         return ParameterID(account: account, name: name)
     }
@@ -185,7 +186,8 @@ extension ByteReader {
     }
 
     mutating func parameterValue() throws(DecodingFailure) -> ParameterValue {
-        let (tag, reference) = (try number(UInt8.self), try text(max: 255))
+        let tag = try number(UInt8.self)
+        let reference = try text(max: 255)
         switch tag {
         case 1:
             return .underDefaultKey(

@@ -108,7 +108,8 @@ extension ParameterCommand: TaggedValue {
                     tags: try reader.parameterTags()))
         case .delete: self = .delete(try reader.list(max: Self.countMax) { reader throws(DecodingFailure) in try reader.parameterID() })
         case .label:
-            let (id, version) = (try reader.parameterID(), try reader.optional { reader throws(DecodingFailure) in try reader.number(Int64.self) })
+            let id = try reader.parameterID()
+            let version = try reader.optional { reader throws(DecodingFailure) in try reader.number(Int64.self) }
             self = .label(id, version: version, try labels(&reader))
         case .unlabel: self = .unlabel(try reader.parameterID(), version: try reader.number(), try labels(&reader))
         case .tag: self = .tag(try reader.parameterID(), try reader.parameterTags())

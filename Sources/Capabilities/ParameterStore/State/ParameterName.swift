@@ -21,10 +21,12 @@ package struct ParameterName: Hashable, Sendable {
     package let path: String
 
     init(_ text: String) throws(ParseError) {
-        var (last, hasLevels) = (UInt8(0), false)
+        var last = UInt8(0)
+        var hasLevels = false
         for byte in text.utf8 {
             guard byte == Self.slash ? last != Self.slash : Self.characters.contains(byte) else { throw .malformed }
-            (last, hasLevels) = (byte, hasLevels || byte == Self.slash)
+            last = byte
+            hasLevels = hasLevels || byte == Self.slash
         }
         guard last != 0 else { throw .malformed }
         guard last != Self.slash else { throw .endsWithSlash }

@@ -31,7 +31,10 @@ struct ParameterScan {
 
     /// - Parameter cursor: The cursor returned with the previous page.
     init(of account: AccountID, after cursor: String?, budget: Int, in store: StateStore) {
-        (self.store, self.account, budgetLeft, accountKey) = (store, account, budget, StateKeys.account(account).array)
+        self.store = store
+        self.account = account
+        budgetLeft = budget
+        accountKey = StateKeys.account(account).array
         last = accountKey + (cursor ?? "").utf8
     }
 

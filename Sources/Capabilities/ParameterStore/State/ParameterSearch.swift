@@ -39,7 +39,9 @@ struct ParameterSearch: Sendable {
     private var budgetLeft = 0
 
     init(in account: AccountID, prefix: String, text: String, groupsByFolder: Bool, limit: Int, from cursor: String?) {
-        (self.account, self.groupsByFolder, self.limit) = (account, groupsByFolder, limit)
+        self.account = account
+        self.groupsByFolder = groupsByFolder
+        self.limit = limit
         self.prefix = Array((prefix.utf8.first == ParameterName.slash ? prefix : "/" + prefix).utf8)
         part = NameSubstring(text)
         position = Array((cursor ?? "").utf8)
@@ -92,7 +94,8 @@ struct ParameterSearch: Sendable {
         if let slash, folders.last?.name.utf8.elementsEqual(key[...slash]) == true {
             folders[folders.count - 1].count += 1
         } else if records.count + folders.count == limit {
-            (cursor, isDone) = (String(decoding: key, as: UTF8.self), true)
+            cursor = String(decoding: key, as: UTF8.self)
+            isDone = true
         } else if let slash {
             folders.append(Folder(name: String(decoding: key[...slash], as: UTF8.self), count: 1))
         } else if let record {

@@ -9,7 +9,8 @@ extension Salvage {
         reportLostRows(of: tables.parameters, content: "parameters")
         try clear(tables.parameterCounts, tables.parameterPolicies)
         if !lost(tables[.parameterRemovals]).isEmpty { try clear(tables[.parameterRemovals]) }
-        var (counts, numbers) = ([AccountID: ParameterCounts](), Set<UInt64>())
+        var counts = [AccountID: ParameterCounts]()
+        var numbers = Set<UInt64>()
         try update(tables.parameters) { key, txn in
             guard let record = try store.parameter(at: key.span.bytes, in: txn) else { return }
             guard (try? store.checkValue(of: record.current, in: record, txn)) != nil else {

@@ -45,7 +45,8 @@ extension Transition {
 
     mutating func label(_ id: ParameterID, version: Int64?, _ labels: [String], in txn: inout WriteTransaction) throws -> ParameterAnswer {
         var record = try require(id, version: version, in: txn)
-        let (version, previous) = (version ?? record.current.number, labels.map(record.version(labelled:)))
+        let version = version ?? record.current.number
+        let previous = labels.map(record.version(labelled:))
         for label in labels where record.version(labelled: label) != version {
             record.labels.removeAll { $0.name == label }
             record.labels.append(ParameterLabel(name: label, version: version))
@@ -90,7 +91,8 @@ extension Transition {
     }
 
     private mutating func recordPolicyEvent(_ action: String, _ policy: ParameterPolicy, of record: ParameterRecord) {
-        let (id, scope) = (record.id, store.scope)
+        let id = record.id
+        let scope = store.scope
         let details: KeyValuePairs<String, String?> = [
             "type": record.current.settings.type.name, "policyType": policy.rule.typeName, "policy": policy.text,
         ]
@@ -111,7 +113,8 @@ extension Transition {
     /// Stores a change and notifies watchers.
     private mutating func save(_ changed: ParameterRecord, hadPolicies: Bool? = nil, in txn: inout WriteTransaction) throws {
         var record = changed
-        (record.changeIndex, record.changedAt) = (index, mutation.at)
+        record.changeIndex = index
+        record.changedAt = mutation.at
         try write(record, hadPolicies: hadPolicies ?? !record.current.policies.isEmpty, in: &txn)
         store.changeFeed.recordChange(record.id.resource, at: index)
     }

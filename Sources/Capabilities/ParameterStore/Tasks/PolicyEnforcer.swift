@@ -17,7 +17,8 @@ struct PolicyEnforcer: LeaderTask {
 
     func run(with state: StateHandle) async {
         for round in 0... {
-            let (store, now) = (state.store, state.now)
+            let store = state.store
+            let now = state.now
             var applied = 0
             do {
                 let commands = try await runBlocking { try Self.commands(in: store, at: now, prunesRemovals: round.isMultiple(of: Self.roundsPerPrune)) }

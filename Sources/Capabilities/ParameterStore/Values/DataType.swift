@@ -73,10 +73,14 @@ enum DataType: UInt8, CaseIterable, Sendable {
         var isComplete = true
         let json = SecretBytes(count: text.count) { json in
             json.copyMemory(from: text)
-            var (offset, isInString, comma) = (0, false, Int?.none)
+            var offset = 0
+            var isInString = false
+            var comma = Int?.none
             func isAt(_ word: String) -> Bool { offset < text.count && text[offset...].starts(with: word.utf8) }
             func blank(_ count: Int) {
-                for _ in 0..<count { (json[offset], offset) = (UInt8(ascii: " "), offset + 1) }
+                for _ in 0..<count { 
+                json[offset] = UInt8(ascii: " ")
+                offset += 1 }
             }
             while offset < text.count {
                 if isInString {

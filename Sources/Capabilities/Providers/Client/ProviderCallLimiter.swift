@@ -14,7 +14,8 @@ struct ProviderCallLimiter: Sendable {
     mutating func begin(at now: ContinuousClock.Instant) -> Bool {
         let due = max(refilledAt ?? now, now) + Self.spacing
         guard inFlightCount < Self.inFlightCountMax, due <= now + Self.spacing * Self.burstCount else { return false }
-        (inFlightCount, refilledAt) = (inFlightCount + 1, due)
+        inFlightCount += 1
+        refilledAt = due
         return true
     }
 

@@ -84,11 +84,17 @@ struct AllowedIssuer: Codable {
     let withRegisteredKeys: [String]
 
     init(_ rule: ProviderRule, _ record: ProviderRecord, _ services: Services) throws {
-        (issuer, hosts, hasCa, tokenFile) = (rule.issuer, rule.addresses.map(\.description), rule.authorities != nil, rule.tokenFile)
-        (keysUrl, refreshSeconds, onlyForSignIn) = (rule.keysURL, rule.refreshSeconds, rule.isImplied)
+        issuer = rule.issuer
+        hosts = rule.addresses.map(\.description)
+        hasCa = rule.authorities != nil
+        tokenFile = rule.tokenFile
+        keysUrl = rule.keysURL
+        refreshSeconds = rule.refreshSeconds
+        onlyForSignIn = rule.isImplied
         keys = try record.published.map { try JSONWebKeySet($0.keySet).keyIDs } ?? []
         fetchedAt = record.fetchedAt.map { UTCTime(millisecondsSince1970: $0.millisecondsSince1970).text }
-        (stale, failure) = (record.isStale(at: services.now()), record.failure)
+        stale = record.isStale(at: services.now())
+        failure = record.failure
         withRegisteredKeys = try services.identities.providers(ofIssuer: rule.issuer).filter { $0.keySet != nil }.map(\.arn)
     }
 }

@@ -22,8 +22,10 @@ package struct ProviderOptions: ParsableArguments {
     package func connectionSettings() throws(CommandFailure) -> ProviderConnectionSettings {
         guard let caFile else { return ProviderConnectionSettings(hosts: allowHost) }
         // Copy only the certificates, so that a private key in the same file is never sent.
-        let (begin, end) = ("-----BEGIN CERTIFICATE-----", "-----END CERTIFICATE-----")
-        var (pem, isInside) = ("", false)
+        let begin = "-----BEGIN CERTIFICATE-----"
+        let end = "-----END CERTIFICATE-----"
+        var pem = ""
+        var isInside = false
         for line in try TextFile.readPEM(caFile).split(whereSeparator: \.isNewline).map({ String($0).trimmed }) {
             if line == begin { isInside = true }
             if isInside { pem += line + "\n" }

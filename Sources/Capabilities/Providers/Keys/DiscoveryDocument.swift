@@ -21,7 +21,9 @@ package struct DiscoveryDocument: Sendable {
             throw failure("names another issuer, '\(issuer.prefix(255))'; give the URL that the provider's tokens have")
         }
         guard let keysURL = members["jwks_uri"]?.text else { throw failure("has no 'jwks_uri'") }
-        (self.members, self.keysURL, self.text) = (members, keysURL, text)
+        self.members = members
+        self.keysURL = keysURL
+        self.text = text
     }
 
     package var authorizationEndpoint: String? { url("authorization_endpoint") }

@@ -26,7 +26,9 @@ final class FetchPacer: Sendable {
     /// - Parameter globalInterval: Minimum time between the starts of any two fetches.
     /// - Parameter waitingCountMax: Maximum number of callers waiting for one fetch. Each keeps its request in memory.
     init(issuerInterval: Duration = .seconds(5), globalInterval: Duration = .milliseconds(100), waitingCountMax: Int = 2_048) {
-        (self.issuerInterval, self.globalInterval, self.waitingCountMax) = (issuerInterval, globalInterval, waitingCountMax)
+        self.issuerInterval = issuerInterval
+        self.globalInterval = globalInterval
+        self.waitingCountMax = waitingCountMax
     }
 
     /// Runs `fetch` when the rate limits allow, or joins an earlier caller's fetch that has not started yet.

@@ -11,7 +11,8 @@ struct FetchedProviderDocuments: Sendable {
 
     /// - Throws: If a fetch fails or the set has no usable key, so that a broken provider cannot replace working keys.
     init(by rule: ProviderRule) async throws(ProviderFailure) {
-        let (client, url) = (ProviderClient(rule: rule), rule.keysURL)
+        let client = ProviderClient(rule: rule)
+        let url = rule.keysURL
         discovery = url == nil ? try DiscoveryDocument(try await client.document(at: rule.discoveryURL), of: rule) : nil
         let keysURL = url ?? discovery?.keysURL ?? ""
         let text = try await client.document(at: keysURL)

@@ -18,7 +18,9 @@ package final class IdentityProviders: Component {
     /// Parsed key sets by issuer name. They are cached because unauthenticated requests use them.
     private let keySets = Mutex<[String: JSONWebKeySet]>([:])
 
-    package init(handle: StateHandle, logger: Logger) { (self.handle, self.logger) = (handle, logger) }
+    package init(handle: StateHandle, logger: Logger) { 
+    self.handle = handle
+    self.logger = logger }
 
     package func everySecond() {}
 

@@ -91,7 +91,10 @@ extension ProviderCommand: StateCommand {
         case .store(let name, let basis, let published):
             var record = try transition.provider(name, at: basis, in: txn)
             if record.published?.keySet != published.keySet { transition.recordSystemEvent("ProviderKeysChanged", ["issuer": record.issuer]) }
-            (record.revision, record.published, record.fetchedAt, record.failure) = (transition.index, published, transition.mutation.at, nil)
+            record.revision = transition.index
+            record.published = published
+            record.fetchedAt = transition.mutation.at
+            record.failure = nil
             try transition.save(record, as: name, in: &txn)
         case .attempted(let name, let basis, let failure):
             var record = try transition.provider(name, at: basis, in: txn)

@@ -55,7 +55,8 @@ struct ReplicationRole {
             let caller = try? QueriedCaller(arn, services), role.trusts(Self.service, for: primary.description, during: caller),
             let callerRights = CallerRights(caller.principal, in: account)
         else { return nil }
-        (self.caller, self.callerRights) = (caller, callerRights)
+        self.caller = caller
+        self.callerRights = callerRights
     }
 
     func isAllowed(_ rights: [ReplicationKeyPermission]) throws(APIError) -> Bool {

@@ -10,7 +10,8 @@ package struct RegionLag: Equatable, Sendable {
     package var seconds: Double
 
     package init(of region: String, in store: StateStore, at now: Timestamp) throws {
-        let (secrets, accounts) = (try store.backlog(of: region), try store.pendingAccounts(for: region))
+        let secrets = try store.backlog(of: region)
+        let accounts = try store.pendingAccounts(for: region)
         changeCount = secrets.count + accounts.count
         accountCount = accounts.count
         let since: Timestamp? = (accounts.map(\.since) + [secrets.since].compactMap { $0 }).min()

@@ -60,7 +60,9 @@ extension StateStore {
             else { return .incomplete }
             var content = try content(of: record, in: txn) { _ in false }
             for copied in content.versions where try matchingVersion(of: record, sameAs: copied, under: key, in: txn) == nil { return .incomplete }
-            (content.request, content.promotion, content.siblings) = (origin.request, origin.promotion, origin.siblings)
+            content.request = origin.request
+            content.promotion = origin.promotion
+            content.siblings = origin.siblings
             return CopyDigest(record.account, record.reference, content) == remoteDigest ? .done : .incomplete
         }
     }

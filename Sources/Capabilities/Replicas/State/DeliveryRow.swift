@@ -78,7 +78,9 @@ struct DeliveryRow: Equatable {
         try ByteReader.decode(bytes) { reader throws(DecodingFailure) -> UInt64? in
             defer { reader.skipRest() }
             try reader.expect(format)
-            let (position, _, _) = (try reader.number(UInt64.self), try reader.timestamp(), try reader.account())
+            let position = try reader.number(UInt64.self)
+            _ = try reader.timestamp()
+            _ = try reader.account()
             try reader.skipField(max: StateLimits.nameBytesMax)
             try reader.skipField(max: ARNSuffix.characterCount)
             return try reader.number(UInt8.self) == 5 ? position : nil
@@ -88,7 +90,9 @@ struct DeliveryRow: Equatable {
     init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
-            let (position, since, account) = (try reader.number(UInt64.self), try reader.timestamp(), try reader.account())
+            let position = try reader.number(UInt64.self)
+            let since = try reader.timestamp()
+            let account = try reader.account()
             let secret = try reader.reference()
             let kind: Kind
             switch try reader.number(UInt8.self) {

@@ -188,7 +188,8 @@ extension ByteReader {
         case .beginSession: return .beginSession(from: try regionName())
         case .changeHistory: return .changeHistory(of: try regionName(), to: try number())
         case .deliver:
-            let (region, session) = (try regionName(), try number(UInt64.self))
+            let region = try regionName()
+            let session = try number(UInt64.self)
             let copies = try list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in try reader.replicaCopy() }
             return .deliver(from: region, session: session, copies)
         case .settle:

@@ -98,7 +98,8 @@ extension RegionCommand: StateCommand {
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
 
     package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
-        let (scope, account) = (transition.store.scope, transition.mutation.account)
+        let scope = transition.store.scope
+        let account = transition.mutation.account
         switch self {
         case .pair(let region, _, _): transition.recordSystemEvent("RegionPaired", ["region": region.name])
         case .takeOver(let secret): transition.note("ReplicaTakenOver", on: scope.arn(account: account, secret))

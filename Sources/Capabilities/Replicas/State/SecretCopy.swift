@@ -211,7 +211,8 @@ extension ByteReader {
     package mutating func secretCopy<Value>(
         _ readValue: (inout ByteReader) throws(DecodingFailure) -> Value
     ) throws(DecodingFailure) -> SecretCopy<Value> {
-        let (account, secret) = (try account(), try reference())
+        let account = try account()
+        let secret = try reference()
         guard let tag = CopyTag(rawValue: try number()) else { throw .unknownValue }
         let change: SecretCopy<Value>.Change
         switch tag {
@@ -221,7 +222,9 @@ extension ByteReader {
                 kmsKeyID: try optionalText(max: StateLimits.kmsKeyIDBytesMax), description: try optionalText(max: StateLimits.descriptionBytesMax), versions: []
             )
             let protection = try copiedProtection()
-            (content.type, content.tags, content.policy) = (protection.type, protection.tags, protection.policy)
+            content.type = protection.type
+            content.tags = protection.tags
+            content.policy = protection.policy
             content.versions = try copiedVersions(readValue)
             if try flag() { content.rotation = try replicatedRotation() }
             if tag == .storedOverwriting { content.replaces = try digest() }

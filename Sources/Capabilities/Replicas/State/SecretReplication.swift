@@ -212,7 +212,8 @@ struct ReplicationRow: Equatable {
     init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
-            let (account, secret) = (try reader.account(), try reader.reference())
+            let account = try reader.account()
+            let secret = try reader.reference()
             return ReplicationRow(key: SecretKey(account: account, name: secret.name), suffix: secret.suffix, replication: try reader.replication())
         }
     }
@@ -267,7 +268,9 @@ extension ByteReader {
     }
 
     private mutating func replica() throws(DecodingFailure) -> SecretReplication.Replica {
-        let (region, kmsKeyID, byte) = (try regionName(), try optionalText(max: StateLimits.kmsKeyIDBytesMax), try number(UInt8.self))
+        let region = try regionName()
+        let kmsKeyID = try optionalText(max: StateLimits.kmsKeyIDBytesMax)
+        let byte = try number(UInt8.self)
         guard let claim = SecretReplication.Claim(rawValue: byte & ~requesterBit) else { throw .unknownValue }
         let requester: [UInt8]? = byte & requesterBit == 0 ? nil : try field()
         return SecretReplication.Replica(

@@ -33,7 +33,8 @@ extension StateStore {
         try environment.read { txn in
             // Read the pause flag in the same transaction as the changes, so that no change made after a pause is sent.
             guard try self.region(region, in: txn)?.isPaused != true else { return [] }
-            var (deliveries, byteCount): ([PendingDelivery], Int) = ([], 0)
+            var deliveries: [PendingDelivery] = []
+            var byteCount: Int = 0
             var buffer: [UInt8] = []
             try forEachDelivery(to: region, after: number, in: txn) { number, row in
                 if backoff.isBackingOff(number, at: row.position) { return .continue }
@@ -55,7 +56,8 @@ extension StateStore {
     /// Lists what this region would take over from `region`.
     package func promotionPlan(from region: String) throws -> PromotionPlan {
         try environment.read { txn in
-            let (paired, home) = (try regions(in: txn), try accountsHome(in: txn))
+            let paired = try regions(in: txn)
+            let home = try accountsHome(in: txn)
             var plan = PromotionPlan(movesHome: home?.region == region && region != scope.region)
             var highest = paired.reduce(home?.promotion ?? 0) { max($0, $1.promotion?.number ?? 0) }
             var others = Set(plan.movesHome ? home?.followers ?? [] : [])
@@ -179,14 +181,17 @@ extension StateStore {
             else { throw StoreError.corrupted(table: tables.deliveries.name) }
             if case .behind(let valuesThrough) = row.kind { replica.valuesThrough = valuesThrough }
             var content = try content(of: record, in: txn) { $0.valueNumber > replica.valuesThrough ?? 0 }
-            (content.request, content.claim, content.promotion) = (replica.request, replica.claim, replication.promotion)
+            content.request = replica.request
+            content.claim = replica.claim
+            content.promotion = replication.promotion
             content.kmsKeyID = replica.kmsKeyID
             for other in replication.replicas where other.region != region {
                 content.siblings.append(ReplicaRequest.Target(region: other.region, kmsKeyID: other.kmsKeyID))
             }
             var delivery = makeDelivery(.stored(content), request: replica.request)
             delivery.valuesThrough = max(replica.valuesThrough ?? 0, record.versions.last?.valueNumber ?? 0)
-            (delivery.requester, delivery.protection) = (replica.requester, content.protection)
+            delivery.requester = replica.requester
+            delivery.protection = content.protection
             guard delivery.copy.byteCount > StateLimits.deliveryBytesMax else { return delivery }
             return partialDelivery(of: delivery, content, record, replica)
         }
@@ -216,7 +221,8 @@ extension StateStore {
     private func partialDelivery(
         of whole: PendingDelivery, _ content: SecretCopy<EncryptedValue>.Content, _ record: SecretRecord, _ replica: SecretReplication.Replica
     ) -> PendingDelivery {
-        var (delivery, first) = (whole, content)
+        var delivery = whole
+        var first = content
         delivery.isWhole = false
         if replica.valuesThrough == nil {
             first.versions = []
@@ -246,7 +252,8 @@ extension StateStore {
 extension SecretCopy<EncryptedValue>.Content {
     /// The leading versions with values that fit into one batch; at least one if there are any.
     var firstBatchOfValues: [SecretCopy<EncryptedValue>.Version] {
-        var (versions, byteCount): ([SecretCopy<EncryptedValue>.Version], Int) = ([], 0)
+        var versions: [SecretCopy<EncryptedValue>.Version] = []
+        var byteCount: Int = 0
         for version in self.versions where version.value != nil {
             byteCount += version.byteCount
             guard byteCount <= StateLimits.deliveryBytesMax || versions.isEmpty else { break }

@@ -197,7 +197,9 @@ extension Transition {
                 hasPrimaryMoved || isSuperseded ? content.isMissingVersion(of: known) : replication?.hasJustRejoined != true && content.isOlder(than: known)
             origin.historyThrough = mutation.level >= .v0_9 && isAtRisk ? lastValueNumber : replication?.historyThrough
         }
-        (record.description, record.type, record.tags) = (content.description, content.type, content.tags)
+        record.description = content.description
+        record.type = content.type
+        record.tags = content.tags
         try setVersions(of: &record, to: content.versions, under: keyID, keeping: origin.historyThrough, in: &txn)
         let isPolicyNew = try setPolicy(content.policy, of: record.number, in: &txn)
         try setRotation(content.rotation, ofReplica: record, in: &txn)
@@ -226,7 +228,8 @@ extension Transition {
 
     private mutating func setProtection(_ protection: CopiedProtection, of found: SecretRecord, in txn: inout WriteTransaction) throws {
         var record = found
-        (record.type, record.tags) = (protection.type, protection.tags)
+        record.type = protection.type
+        record.tags = protection.tags
         guard try setPolicy(protection.policy, of: record.number, in: &txn) || record != found else { return }
         record.touch(at: mutation.at)
         try save(&record, replacing: SecretSortKeys(found), in: &txn)

@@ -150,7 +150,9 @@ extension Transition {
     ///   original cluster may still be running, so all regions are paused until the operator resumes them.
     mutating func resetRegionHistories(isRestored: Bool, in txn: inout WriteTransaction) throws {
         for var record in try store.regions(in: txn) {
-            (record.session, record.history, record.theirHistory) = (0, 0, 0)
+            record.session = 0
+            record.history = 0
+            record.theirHistory = 0
             if isRestored { record.isPaused = true }
             try save(record, in: &txn)
             guard isRestored, mutation.level >= .v0_6 else { continue }

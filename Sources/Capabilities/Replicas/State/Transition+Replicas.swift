@@ -32,8 +32,11 @@ extension Transition {
 
     /// Adds the requested replicas. An existing replica is retried, possibly with a different key.
     private mutating func replicate(_ record: SecretRecord, _ request: ReplicaRequest, in txn: inout WriteTransaction) throws {
-        var (replicas, former): ([SecretReplication.Replica], SecretReplication.Origin?) = ([], nil)
-        if case .primary(let known, let origin)? = record.replication { (replicas, former) = (known, origin) }
+        var replicas: [SecretReplication.Replica] = []
+        var former: SecretReplication.Origin? = nil
+        if case .primary(let known, let origin)? = record.replication { 
+        replicas = known
+        former = origin }
         for target in request.targets {
             let known = replicas.firstIndex { $0.region == target.region }
             var replica =
@@ -43,7 +46,8 @@ extension Transition {
             // here can overwrite it.
             if request.isForced, request.requester == nil { replica.claim = .replace } else if replica.claim != .takeOver { replica.claim = .none }
             replica.requester = request.requester
-            (replica.kmsKeyID, replica.status) = (target.kmsKeyID?.nonEmpty, .inProgress)
+            replica.kmsKeyID = target.kmsKeyID?.nonEmpty
+            replica.status = .inProgress
             if let known { replicas[known] = replica } else { replicas.append(replica) }
         }
         // Notify all replicas, since each stores the list of its siblings.
@@ -68,7 +72,8 @@ extension Transition {
     /// - Parameter takingOver: Whether the former primary is lost, and must follow this secret when it returns.
     mutating func promote(_ secret: SecretReference, takingOver: Bool, in txn: inout WriteTransaction) throws -> Outcome {
         guard let record = try find(secret, in: txn) else { throw StoreFailure.secretNotFound }
-        var (replicas, former): ([SecretReplication.Replica], SecretReplication.Origin?) = ([], nil)
+        var replicas: [SecretReplication.Replica] = []
+        var former: SecretReplication.Origin? = nil
         switch try store.replication(of: record.number, in: txn) {
         case nil: throw RegionFailure.notReplica.asFailure
         case .primary(let replicas, _)?: throw (replicas.isEmpty ? RegionFailure.notReplica : .isPrimary).asFailure

@@ -10,7 +10,8 @@ struct InvocationID: CustomStringConvertible, Sendable {
     /// - Returns: Nil if no runner has claimed the invocation.
     init?(_ invocation: Invocation) {
         guard let claim = invocation.claim else { return nil }
-        (number, nonce) = (invocation.key.number, claim.nonce)
+        number = invocation.key.number
+        nonce = claim.nonce
     }
 
     init?(_ text: String) {
@@ -18,7 +19,8 @@ struct InvocationID: CustomStringConvertible, Sendable {
         guard digits.count == 32, let nonce = UInt64(digits.prefix(16), radix: 16), let number = UInt64(digits.suffix(16), radix: 16) else {
             return nil
         }
-        (self.number, self.nonce) = (number, nonce)
+        self.number = number
+        self.nonce = nonce
     }
 
     var description: String { VersionID(high: nonce, low: number).rawValue }

@@ -132,7 +132,8 @@ struct InvocationAssignment: OutputStructure {
             }
         }
         let role = try FunctionRole(of: function, call)
-        (self.id, self.function) = (id, try role.withDecryptedEnvironment(function, call))
+        self.id = id
+        self.function = try role.withDecryptedEnvironment(function, call)
         let claim = try call.runnerClaim(on: id, of: invocation.key.account)
         session = try role.session(for: claim, until: end, rotating: invocation.secret.map(call.state.arn(of:)), call)
     }

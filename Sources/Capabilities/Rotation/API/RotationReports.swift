@@ -40,7 +40,8 @@ enum ListRotations: Operation {
             return try call.readOffloaded { try listTroubled(of: call.account, at: call.now, in: $0) }
         }
         var query = ListQuery(account: call.account)
-        (query.order, query.limit) = (.name, StateLimits.secretsPerPageMax)
+        query.order = .name
+        query.limit = StateLimits.secretsPerPageMax
         return try call.list(query, token: input.nextToken, call.pageScope([])) { $0.rotation?.settings != nil }.flatMap { page throws(APIError) in
             try call.read { store in
                 let all = try page.records.map { RotationStatus(report: try store.rotationReport(of: $0), arn: store.arn(of: $0), hasDetails: false) }

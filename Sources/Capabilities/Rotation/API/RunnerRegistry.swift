@@ -27,7 +27,10 @@ package final class RunnerRegistry: Component {
                 room -= name.utf8.count + #""","#.count
                 return room >= 0
             }
-            (self.name, self.caller, self.functions, hasMoreFunctions) = (name, caller, kept?.map(\.printable), room < 0)
+            self.name = name
+            self.caller = caller
+            self.functions = kept?.map(\.printable)
+            hasMoreFunctions = room < 0
         }
     }
 

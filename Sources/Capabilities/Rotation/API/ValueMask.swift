@@ -85,7 +85,8 @@ struct ValueMask {
         if word.first?.isAlphanumeric == false { word.removeFirst() }
         if word.last?.isAlphanumeric == false { word.removeLast() }
         guard word.count <= Self.wordByteCountMax, word.first?.isLetter == true, word.dropFirst().allSatisfy(\.isLowercase) else { return false }
-        let (before, after) = (bytes[..<word.startIndex].last, bytes[word.endIndex...])
+        let before = bytes[..<word.startIndex].last
+        let after = bytes[word.endIndex...]
         guard before?.isQuoting != true, after.first?.isQuoting != true, !after.starts(with: "...".utf8) else { return false }
         // A short match inside a longer word, such as "dev" in "device".
         if word.count < Self.windowByteCount, before?.isLetter == true || after.first?.isLetter == true { return true }
@@ -124,7 +125,8 @@ struct ValueMask {
     private static func forEachWindow(
         of bytes: some Sequence<UInt8>, _ length: Int, skipping isSkipped: (UInt8) -> Bool, _ visit: (UInt64, Int) -> Void
     ) {
-        var (window, count): (UInt64, Int) = (0, 0)
+        var window: UInt64 = 0
+        var count: Int = 0
         for byte in bytes where !isSkipped(byte) {
             window = (window << 8 | UInt64(byte)) & (1 << UInt64(8 * length) - 1)
             count += 1

@@ -68,7 +68,9 @@ struct FunctionView: Encodable {
 
     init(_ json: JSONValue) {
         func text(_ name: String) -> String { json[name]?.text ?? "" }
-        (name, arn, role) = (text("FunctionName"), text("FunctionArn"), text("Role"))
+        name = text("FunctionName")
+        arn = text("FunctionArn")
+        role = text("Role")
         kind = BuiltInFunction.allCases.first { $0.handler == text("Handler") }?.rawValue ?? text("Runtime")
     }
 }

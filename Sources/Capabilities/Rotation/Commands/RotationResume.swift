@@ -57,7 +57,8 @@ enum RotationRequest: AdminRequest {
     var auditFields: AuditFields? { AuditFields(.write, "ResumeRotations") }
 
     func answer(on node: NodeContext) async throws -> AdminHandler.Answer {
-        let (store, member) = (node.store, node.member)
+        let store = node.store
+        let member = node.member
         try await member.catchUp()
         if try store.level() < .v0_10, let hold = try store.deletionHold(at: member.handle.now), try !store.deletions(heldBy: hold, limit: 1).isEmpty
         {

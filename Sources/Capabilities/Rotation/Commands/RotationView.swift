@@ -43,11 +43,16 @@ struct RotationView: Encodable {
     let checking: Bool?
 
     init(_ json: JSONValue) {
-        (name, state, function) = (json["Name"]?.text ?? "", json["State"]?.text ?? "", json["RotationLambdaARN"]?.text)
+        name = json["Name"]?.text ?? ""
+        state = json["State"]?.text ?? ""
+        function = json["RotationLambdaARN"]?.text
         let days = json["RotationRules"]?["AutomaticallyAfterDays"]?.integer(in: 1...Int.max)
         schedule = json["RotationRules"]?["ScheduleExpression"]?.text ?? days.map { "rate(\($0) days)" }
-        (lastRotated, nextTry) = (json.time("LastRotatedDate"), json.time("NextTryDate"))
-        (versionId, step, runner) = (json["VersionId"]?.text, json["Step"]?.text, json["Runner"]?.text)
+        lastRotated = json.time("LastRotatedDate")
+        nextTry = json.time("NextTryDate")
+        versionId = json["VersionId"]?.text
+        step = json["Step"]?.text
+        runner = json["Runner"]?.text
         clusterPaused = json["ClusterPaused"] == nil ? nil : true
         checking = json["Checking"] == nil ? nil : true
         failures = json["Failures"]?.integer(in: 0...Int.max) ?? 0

@@ -59,7 +59,8 @@ extension Call {
     /// is left out of the call's audit record, which may reach the disk before the command is in the log.
     func proposeCleanup(_ command: FunctionCommand) {
         var cleanupState = state
-        (cleanupState.permit, cleanupState.audit) = (nil, nil)
+        cleanupState.permit = nil
+        cleanupState.audit = nil
         _ = cleanupState.propose(.function(command))
     }
 

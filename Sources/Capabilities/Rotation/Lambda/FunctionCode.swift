@@ -29,7 +29,9 @@ struct FunctionCode: InputStructure {
         /// SHA-256, in base64.
         fileprivate let hash: String
 
-        fileprivate init(_ zip: ZipFile) { (self.zip, hash) = (zip, PageTokens.base64(zip.withUnsafeBytes { SHA256.hash($0.bytes) }.bytes)) }
+        fileprivate init(_ zip: ZipFile) { 
+        self.zip = zip
+        hash = PageTokens.base64(zip.withUnsafeBytes { SHA256.hash($0.bytes) }.bytes) }
     }
 
     /// Decodes, checks and hashes the zip file, off the event loop.
@@ -68,7 +70,8 @@ struct FunctionCode: InputStructure {
         _ code: Checked, _ call: Call, then store: @escaping @Sendable (@escaping AttachCode) throws(APIError) -> Reply<LambdaFunction>
     ) throws(APIError) -> Reply<LambdaFunction> {
         let key = call.functionARN.key
-        let (zip, hash) = (code.zip, code.hash)
+        let zip = code.zip
+        let hash = code.hash
         let partByteCount = StateLimits.functionPayloadBytesMax
         return try call.readOffloaded {
             try $0.hasRoom(for: key, codeByteCount: zip.count, functionsMax: Self.functionsMax, codeByteCountMax: Self.accountByteCountMax)
@@ -79,7 +82,8 @@ struct FunctionCode: InputStructure {
             let id = CodeID(partCount: UInt16((zip.count + partByteCount - 1) / partByteCount), at: call.now)
             let attachCode: AttachCode = { function in
                 function.code = id.partCount > 0 ? id : nil
-                (function.content.codeByteCount, function.content.codeHash) = (Int64(zip.count), hash)
+                function.content.codeByteCount = Int64(zip.count)
+                function.content.codeHash = hash
                 function.content.changedAt = call.millisecond
             }
             return try Reply<LambdaFunction>.result { () throws(APIError) in

@@ -72,7 +72,9 @@ enum ListFunctions: RESTOperation {
         let marker: String
         let maxItems: String?
 
-        init(reading members: inout Members) { (marker, maxItems) = (members.query("Marker").first ?? "", members.query("MaxItems").first) }
+        init(reading members: inout Members) { 
+        marker = members.query("Marker").first ?? ""
+        maxItems = members.query("MaxItems").first }
     }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }

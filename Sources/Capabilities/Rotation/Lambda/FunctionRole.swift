@@ -24,7 +24,8 @@ struct FunctionRole {
             let role = AssumableRole(function.content.role, in: identities),
             role.trusts(Self.service, for: function.arn.description, during: call)
         else { throw .roleNotForLambda }
-        (source, self.function) = (role.source, function.arn.key)
+        source = role.source
+        self.function = function.arn.key
     }
 
     /// Issues credentials that stop working when the runner's claim ends or the runner's own key does.
@@ -62,7 +63,8 @@ struct FunctionRole {
     /// - Throws: If the function's KMS key cannot decrypt the variables.
     func withDecryptedEnvironment(_ function: LambdaFunction, _ call: Call) throws(APIError) -> LambdaFunction {
         guard let key = function.content.environmentKey else { return function }
-        var (runnable, functionCall) = (function, try impersonating(call))
+        var runnable = function
+        var functionCall = try impersonating(call)
         functionCall.state.audit = call.state.audit
         runnable.decryptedEnvironment = .success(try key.variables(of: function.arn, isGranted: true, functionCall))
         return runnable

@@ -22,7 +22,9 @@ enum TagFunction: FunctionOperation {
         let target: FunctionTarget
         let tags: [String: String]
 
-        init(reading members: inout Members) { (target, tags) = (FunctionTarget(reading: &members), members.required("Tags", TagFunction.tags)) }
+        init(reading members: inout Members) { 
+        target = FunctionTarget(reading: &members)
+        tags = members.required("Tags", TagFunction.tags) }
     }
 
     static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { input.tags.condition(key) }
@@ -40,7 +42,9 @@ enum UntagFunction: FunctionOperation {
         let target: FunctionTarget
         let keys: [String]
 
-        init(reading members: inout Members) { (target, keys) = (FunctionTarget(reading: &members), members.query("tagKeys")) }
+        init(reading members: inout Members) { 
+        target = FunctionTarget(reading: &members)
+        keys = members.query("tagKeys") }
     }
 
     static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { key == .known(.tagKeys) ? .texts(input.keys) : nil }

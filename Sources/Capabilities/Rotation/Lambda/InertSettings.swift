@@ -242,7 +242,10 @@ private struct WrappedShape<Content: Shape>: Shape {
     /// Also the value of an empty structure.
     let placeholder: Content.Value
 
-    init(_ name: String, _ content: Content, default value: Content.Value) { (self.name, self.content, placeholder) = (name, content, value) }
+    init(_ name: String, _ content: Content, default value: Content.Value) { 
+    self.name = name
+    self.content = content
+    placeholder = value }
 
     func read(_ value: JSONValue, at path: MemberPath, _ problems: inout Problems) -> Content.Value? {
         guard case .object = value else {

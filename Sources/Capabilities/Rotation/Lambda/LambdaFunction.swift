@@ -39,12 +39,15 @@ package struct LambdaFunction: Sendable {
     var decryptedEnvironment: Result<[String: String], APIError>?
 
     /// Creates a new function with default settings.
-    init(_ arn: FunctionARN) { (self.arn, content) = (arn, Content(name: arn.key.name)) }
+    init(_ arn: FunctionARN) { 
+    self.arn = arn
+    content = Content(name: arn.key.name) }
 
     init(_ stored: StoredFunction, of account: AccountID, in scope: ARNScope) throws {
         content = try JSONDecoder().decode(Content.self, from: Data(stored.content))
         arn = FunctionARN(FunctionKey(account: account, name: content.name), in: scope)
-        (revision, code) = (stored.revision, stored.code)
+        revision = stored.revision
+        code = stored.code
     }
 
     var stored: StoredFunction {

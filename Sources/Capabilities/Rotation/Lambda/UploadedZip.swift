@@ -17,7 +17,9 @@ final class UploadedZip: UploadedMember {
     /// decode twice.
     private let decodeResult = Mutex<Result<Int, APIError>?>(nil)
 
-    private init(_ upload: Upload, text: Range<Int>) { (self.upload, self.text) = (upload, text) }
+    private init(_ upload: Upload, text: Range<Int>) { 
+    self.upload = upload
+    self.text = text }
 
     /// - Returns: The zip file, and a copy of the body in which `ZipFile` is empty.
     /// - Throws: RequestEntityTooLargeException if that copy still exceeds the normal body limit.
@@ -39,7 +41,9 @@ final class UploadedZip: UploadedMember {
     /// a variable may have that name too. Base64 contains no quotation mark, so the next one ends the value.
     private static func findBase64Range(in body: UnsafeRawBufferPointer) -> Range<Int>? {
         let end = min(body.count, HTTPLimits.bodyBytesMax)
-        var (position, depth, isInCode) = (0, 0, false)
+        var position = 0
+        var depth = 0
+        var isInCode = false
         func consume(_ byte: UInt8) -> Bool {
             while position < end, body[position] <= 0x20 { position += 1 }
             guard position < end, body[position] == byte else { return false }
@@ -87,18 +91,21 @@ final class UploadedZip: UploadedMember {
     /// - Returns: The new length, or nil if an escape does not stand for an ASCII character.
     private static func unescape(_ text: UnsafeMutableRawBufferPointer) -> Int? {
         guard let base = text.baseAddress, memchr(base, CInt(backslash), text.count) != nil else { return text.count }
-        var (read, written) = (0, 0)
+        var read = 0
+        var written = 0
         while read < text.count {
             var byte = text[read]
             if byte != backslash {
                 read += 1
             } else if text[read...].starts(with: #"\/"#.utf8) {
-                (byte, read) = (UInt8(ascii: "/"), read + 2)
+                byte = UInt8(ascii: "/")
+                read += 2
             } else {
                 guard text.count - read >= 6, text[read...].starts(with: #"\u00"#.utf8), let high = PercentEncoding.value(of: text[read + 4]),
                     let low = PercentEncoding.value(of: text[read + 5])
                 else { return nil }
-                (byte, read) = (high << 4 | low, read + 6)
+                byte = high << 4 | low
+                read += 6
             }
             text[written] = byte
             written += 1

@@ -105,7 +105,8 @@ private struct CronField {
         guard let step = hasStep ? Int(parts[1]) : 1, (1...range.count).contains(step) else {
             throw ScheduleError("The step of \(title) must be 1 to \(range.count).")
         }
-        var (first, last) = (range.lowerBound, range.upperBound)
+        var first = range.lowerBound
+        var last = range.upperBound
         if parts[0] != "*", !(hasStep && parts[0].isEmpty) {
             let ends = parts[0].split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
             first = try value(ends[0])

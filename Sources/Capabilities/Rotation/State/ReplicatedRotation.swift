@@ -16,7 +16,8 @@ extension Transition {
     package mutating func setRotation(_ replicated: ReplicatedRotation?, ofReplica record: SecretRecord, in txn: inout WriteTransaction) throws {
         let old = try store.rotation(of: record, in: txn)
         var new = old
-        (new.settings, new.lastRotatedAt) = (replicated?.settings, replicated?.lastRotatedAt)
+        new.settings = replicated?.settings
+        new.lastRotatedAt = replicated?.lastRotatedAt
         try save(new, of: record, replacing: old, in: &txn)
     }
 

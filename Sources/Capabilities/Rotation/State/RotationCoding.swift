@@ -152,7 +152,8 @@ extension ByteReader {
     }
 
     private mutating func window() throws(DecodingFailure) -> ClosedRange<Timestamp> {
-        let (first, last) = (try timestamp(), try timestamp())
+        let first = try timestamp()
+        let last = try timestamp()
         guard first <= last else { throw .unknownValue }
         return first...last
     }

@@ -8,7 +8,9 @@ package struct RotationRules: Equatable, Sendable {
     package var duration: String?
 
     package init(days: UInt16? = nil, expression: String? = nil, duration: String? = nil) {
-        (self.days, self.expression, self.duration) = (days, expression, duration)
+        self.days = days
+        self.expression = expression
+        self.duration = duration
     }
 }
 
@@ -103,7 +105,8 @@ package struct RotationSchedule: Sendable {
     }
 
     private func start(after second: Int64) -> Int64 {
-        let (hour, day) = (Self.hour, Self.day)
+        let hour = Self.hour
+        let day = Self.day
         let midnight = second / day * day
         return switch recurrence {
         case .days(let count): midnight + count * day

@@ -29,7 +29,9 @@ extension SecretRotation {
     /// token, as rotation functions expect.
     mutating func resume() {
         guard var next = run, !next.isAttemptInProgress else { return }
-        (next.function, next.step, next.phase) = (settings?.function ?? next.function, .createSecret, .ready)
+        next.function = settings?.function ?? next.function
+        next.step = .createSecret
+        next.phase = .ready
         run = next
     }
 

@@ -101,7 +101,9 @@ package final class RotationSummary: SecretAnnex {
     package let emptyVersion: SecretVersion?
 
     package init(_ rotation: SecretRotation) {
-        (settings, lastRotatedAt, nextRotationAt) = (rotation.settings, rotation.lastRotatedAt, rotation.window?.upperBound)
+        settings = rotation.settings
+        lastRotatedAt = rotation.lastRotatedAt
+        nextRotationAt = rotation.window?.upperBound
         isTestInProgress = rotation.run?.isTest == true
         emptyVersion = rotation.run.flatMap { run in
             if run.hasValue { return nil }

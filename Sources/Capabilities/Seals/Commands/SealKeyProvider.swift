@@ -8,7 +8,9 @@ package struct SealKeyProvider: Sendable {
     let keyFile: String
     package let clusterID: String
 
-    package init(keyFile: String, clusterID: String) { (self.keyFile, self.clusterID) = (keyFile, clusterID) }
+    package init(keyFile: String, clusterID: String) { 
+    self.keyFile = keyFile
+    self.clusterID = clusterID }
 
     func key(of label: SealLabel) async throws -> SealKey {
         switch label.source {

@@ -39,7 +39,8 @@ package struct SealOptions: ParsableArguments {
 
     /// Opens the keyring of a stopped node.
     package func keyring(of directory: DataDirectory) async throws -> Keyring {
-        let (sealed, keyFile) = (try SealedKeyring(path: directory.keyringFile), try directory.sealKeyFile(flag: sealKeyFile))
+        let sealed = try SealedKeyring(path: directory.keyringFile)
+        let keyFile = try directory.sealKeyFile(flag: sealKeyFile)
         if isKeyFileOverridden || sealKeyFile != nil { return try sealed.open(with: try await key(for: [sealed], keyFile: keyFile)) }
         return try await SealKeyProvider(keyFile: keyFile, clusterID: sealed.clusterID).open(sealed, by: sealed.labels).keyring
     }

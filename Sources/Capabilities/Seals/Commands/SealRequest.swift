@@ -79,7 +79,10 @@ struct SealRow: Codable, Sendable {
     let source: String
 
     init(_ label: SealLabel, of owner: String = "this") {
-        (name, kind, unattended, source) = (label.name, label.kind, label.isUnattended, label.sourceDescription)
+        name = label.name
+        kind = label.kind
+        unattended = label.isUnattended
+        source = label.sourceDescription
         node = label.isShared ? "all" : owner
     }
 }

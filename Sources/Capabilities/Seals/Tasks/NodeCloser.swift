@@ -23,7 +23,11 @@ package struct NodeCloser: Sendable {
     private let logger: Logger
 
     package init(closing: CloseMarker, store: StateStore, trail: Trail?, process: ProcessEvents, logger: Logger) {
-        (self.closing, self.store, self.trail, self.process, self.logger) = (closing, store, trail, process, logger)
+        self.closing = closing
+        self.store = store
+        self.trail = trail
+        self.process = process
+        self.logger = logger
     }
 
     /// Closes the other nodes, and marks this node as closed. This node stops later, in ``stopIfClosed()``, once the

@@ -6,7 +6,9 @@ internal import State
 extension SealTask {
     /// Reports seals that failed their last test, and a seal key that is stored in the data directory.
     func findings() -> [Finding] {
-        let (node, seals, results) = ("node \(member.node.id)", store.keyring.seals, lastTestResults)
+        let node = "node \(member.node.id)"
+        let seals = store.keyring.seals
+        let results = lastTestResults
         let failed = results.filter { $0.problem != nil }
         let isLocked = failed.count == seals.count
         var findings = failed.map { result in

@@ -23,7 +23,9 @@ final class SealTask: Sendable {
     private let testResults = Mutex<[Seal: (trial: SealTestResult, at: ContinuousClock.Instant)]>([:])
 
     init(_ node: NodeContext, keys: SealKeyProvider) {
-        (member, store, logger) = (node.member, node.store, node.logger)
+        member = node.member
+        store = node.store
+        logger = node.logger
         self.keys = keys
         directory = node.directory
     }
@@ -76,7 +78,8 @@ final class SealTask: Sendable {
     ///
     /// - Returns: Whether a change was proposed.
     private func announce() async throws -> Bool {
-        let (id, known) = (member.node.id, try store.seals().own[member.node.id])
+        let id = member.node.id
+        let known = try store.seals().own[member.node.id]
         guard member.node.board.featureLevel >= .v0_6, known != ownSeals else { return false }
         _ = try await member.change(.seals(.setOwn(id, ownSeals)))
         return true

@@ -35,7 +35,11 @@ package final class SealedNode: Sendable {
     private let state: Mutex<State>
 
     package init(_ sealed: SealedKeyring, keys: SealKeyProvider, closing: CloseMarker, findings: FindingRegistry, logger: Logger) {
-        (self.sealed, self.keys, self.closing, self.findings, self.logger) = (sealed, keys, closing, findings, logger)
+        self.sealed = sealed
+        self.keys = keys
+        self.closing = closing
+        self.findings = findings
+        self.logger = logger
         state = Mutex(State(isClosed: closing.state.isClosed, shares: ShareCollector(for: sealed.labels)))
     }
 
@@ -71,7 +75,8 @@ package final class SealedNode: Sendable {
 
     /// Tries the seals with backoff for as long as the node is sealed. Logs a failure only when its reason changes.
     private func retryUnseal() async {
-        var (backoff, lastReason) = (Swift.Duration.milliseconds(250), "")
+        var backoff = Swift.Duration.milliseconds(250)
+        var lastReason = ""
         while report.status == .sealed, !Task.isCancelled {
             do throws(CommandFailure) {
                 let (keyring, seal) = try await keys.open(sealed, by: sealed.labels)
@@ -80,7 +85,8 @@ package final class SealedNode: Sendable {
                 if error.description != lastReason, !Task.isCancelled {
                     logger.warning("the node is sealed, and waits for a seal or for 'conclave operator open'", metadata: ["reason": "\(error)"])
                 }
-                (backoff, lastReason) = (min(backoff * 2, Self.backoffMax), error.description)
+                backoff = min(backoff * 2, Self.backoffMax)
+                lastReason = error.description
                 try? await Task.sleep(for: backoff)
             }
         }

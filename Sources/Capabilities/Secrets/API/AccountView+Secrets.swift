@@ -40,7 +40,8 @@ extension AccountView {
     /// Returns a page of the account's secrets. The search runs off the event loop, since a hundred records can hold
     /// megabytes of tags.
     func list(_ query: ListQuery, where isWanted: @escaping @Sendable (SecretRecord) -> Bool) throws(StateFailure) -> Reply<ListPage> {
-        let (cluster, eventLoop) = (cluster, eventLoop)
+        let cluster = cluster
+        let eventLoop = eventLoop
         let search: @Sendable (StateStore) throws -> ListPage = { store in try store.list(query, where: isWanted) }
         return try read(nil) { _ in () }.flatMap { (_: Void) throws(StateFailure) -> Reply<ListPage> in
             .later(eventLoop.makeFutureWithTask { try cluster.query(search) })

@@ -6,7 +6,9 @@ internal import State
 extension AuditFields {
     /// Records a secret as the caller named it: without an ARN suffix, unless the caller gave one.
     mutating func add(requested address: SecretAddress, in scope: ARNScope, isDenied: Bool = false) {
-        let (account, name, suffix) = (address.key.account.description, address.key.name.rawValue, address.suffix.map { "-" + $0.rawValue })
+        let account = address.key.account.description
+        let name = address.key.name.rawValue
+        let suffix = address.suffix.map { "-" + $0.rawValue }
         add(.account, account)
         add(.secret, name)
         let arn = "arn:\(scope.partition):secretsmanager:\(scope.region):\(account):secret:\(name)\(suffix ?? "")"

@@ -46,7 +46,8 @@ extension Call {
     /// An alias of an account that is not involved in the call is not resolved either, so that a refusal reveals
     /// nothing about that account's aliases.
     func keyARN(named text: String, for secret: SecretFacts?) throws(APIError) -> String {
-        let (scope, owner) = (services.scope, secret?.account ?? account)
+        let scope = services.scope
+        let owner = secret?.account ?? account
         guard let name = try? keyName(text, in: owner), name.account == account || name.account == owner && secret?.policy != nil,
             let key = try services.keys.key(name)
         else { return KMSKeyID.arn(of: text, at: scope.kmsARN(account: owner, "")) }

@@ -30,7 +30,8 @@ package enum GetSecretValue: ReadOperation, SecretIDOperation {
 
     package static func read(_ input: Input, _ call: Call, _ rights: CallerRights) throws(APIError) -> ByteBuffer {
         try call.open(call.secret, id: input.secretID, input.selector, rights) { stored, value, material in
-            let (name, context) = (stored.arn.name.rawValue, stored.context)
+            let name = stored.arn.name.rawValue
+            let context = stored.context
             var json = JSONWriter(capacity: answerByteCountHint(name: name, valueByteCount: value.plaintextByteCountMax))
             json.beginObject()
             json.beginValue(arn: context.arn, name: name, versionID: context.versionID, stored.kind)

@@ -29,7 +29,8 @@ package final class SecretFacts: ResourceAttributes, Sendable {
     /// wildcards but no explicit ARN. A caller who would be denied if the secret existed is thus denied with the same
     /// message.
     package convenience init(missing address: SecretAddress, in scope: ARNScope) {
-        let (account, name) = (address.key.account, address.key.name.rawValue)
+        let account = address.key.account
+        let name = address.key.name.rawValue
         let suffix = address.suffix?.rawValue ?? ResourceName.unknownSuffix
         self.init(
             arn: "arn:\(scope.partition):secretsmanager:\(scope.region):\(account):secret:\(name)-\(suffix)",
@@ -41,7 +42,13 @@ package final class SecretFacts: ResourceAttributes, Sendable {
     ) {
         self.rotationFunction = rotationFunction
         guard let name = ResourceName(arn: arn) else { preconditionFailure("a secret's ARN is always valid") }
-        (self.arn, self.name, self.account, self.region, self.type, self.tags, self.policy) = (arn, name, account, region, type, tags, policy)
+        self.arn = arn
+        self.name = name
+        self.account = account
+        self.region = region
+        self.type = type
+        self.tags = tags
+        self.policy = policy
     }
 
     package func value(_ key: ConditionKey) -> ContextValue? {

@@ -11,7 +11,9 @@ final class SecretPolicyPresenceCache: Component {
     private let applier: Applier
     private let cached = PerThread<(exist: Bool, policyIndex: UInt64)?>(nil)
 
-    init(store: StateStore, applier: Applier) { (self.store, self.applier) = (store, applier) }
+    init(store: StateStore, applier: Applier) { 
+    self.store = store
+    self.applier = applier }
 
     var mayExist: Bool {
         let index = applier.policyIndex

@@ -55,7 +55,10 @@ final class SecretResource: CapabilityResource {
     let facts: SecretFacts?
     private let id: String
 
-    init(_ target: SecretTarget, id: String, facts: SecretFacts?) { (self.target, self.id, self.facts) = (target, id, facts) }
+    init(_ target: SecretTarget, id: String, facts: SecretFacts?) { 
+    self.target = target
+    self.id = id
+    self.facts = facts }
 
     func canRestrictRoot(_ call: Call) -> Bool {
         guard case .local(let address) = target else { return false }

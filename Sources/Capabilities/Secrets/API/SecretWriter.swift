@@ -14,7 +14,9 @@ package struct SecretWriter: Sendable {
 
     /// - Parameter record: Only the record's head needs to be loaded.
     init(of record: SecretRecord, at address: SecretAddress, version: VersionID, _ call: Call) throws(APIError) {
-        (self.address, self.secret, self.version) = (address, record.reference, version)
+        self.address = address
+        self.secret = record.reference
+        self.version = version
         if record.hasOwnKey, let name = record.kmsKeyID {
             encryption = try call.encryption(under: name, for: call.arn(of: record), version)
         } else {
@@ -26,7 +28,9 @@ package struct SecretWriter: Sendable {
     package func write(
         _ value: (kind: ValueKind, bytes: SecretBytes), _ call: Call, _ command: @escaping @Sendable (SecretReference, NewVersion) -> Command
     ) throws(APIError) -> Reply<Outcome> {
-        let (store, now, author) = (call.store, call.now, call.principal.arn)
+        let store = call.store
+        let now = call.now
+        let author = call.principal.arn
         return try call.withAPIErrors { () throws(StateFailure) in
             try call.state.relying(on: encryption?.key).change(address, known: secret) { secret in
                 let arn = store.scope.arn(account: address.key.account, secret)

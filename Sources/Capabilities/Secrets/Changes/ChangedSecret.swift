@@ -67,7 +67,8 @@ extension ChangedSecret {
     package init(decodingRemoved bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
-            let (index, time) = (try reader.number(UInt64.self), try reader.timestamp())
+            let index = try reader.number(UInt64.self)
+            let time = try reader.timestamp()
             let protection = SecretProtection(
                 arn: try reader.arn(), primaryRegion: try reader.text(max: StateLimits.regionBytesMax),
                 type: try reader.optionalText(max: StateLimits.typeBytesMax),

@@ -20,7 +20,8 @@ package struct WatchedSecrets: WatchedResources {
         for address in addresses where !anySuffix.matches(address.key.resource) {
             if let suffix = address.suffix { suffixes[address.key.resource, default: []].insert(suffix) }
         }
-        (filter, self.suffixes) = (ResourceFilter(names: addresses.map(\.key.resource), prefixes: prefixes), suffixes)
+        filter = ResourceFilter(names: addresses.map(\.key.resource), prefixes: prefixes)
+        self.suffixes = suffixes
     }
 
     package static func key(of resource: ResourceKey) -> [UInt8]? {
@@ -74,7 +75,8 @@ extension Transition {
     mutating func rememberRemoval(of record: SecretRecord, in txn: inout WriteTransaction) throws {
         guard try tracksChanges(in: txn) else { return }
         var removed = try store.changedSecret(record, in: txn)
-        (removed.index, removed.changedAt) = (index, mutation.at)
+        removed.index = index
+        removed.changedAt = mutation.at
         try recordRemoval(removed: removed, number: record.number, in: &txn)
     }
 

@@ -16,7 +16,8 @@ struct CertificateValidity {
         guard fields.read(.integer) != nil, fields.read(.sequence) != nil, fields.read(.sequence) != nil, var validity = fields.read(.sequence),
             let notBefore = validity.readTime(), let notAfter = validity.readTime()
         else { return nil }
-        (self.notBefore, self.notAfter) = (notBefore, notAfter)
+        self.notBefore = notBefore
+        self.notAfter = notAfter
     }
 }
 
@@ -65,7 +66,8 @@ struct DateFields {
     /// - Parameter form: `#` matches a digit, `|` separates two adjacent numbers, and any other character matches
     ///   itself.
     init?(_ text: some Collection<UInt8>, form: String) {
-        var (rest, isInNumber) = (text[...], false)
+        var rest = text[...]
+        var isInNumber = false
         for symbol in form.utf8 {
             defer { isInNumber = symbol == UInt8(ascii: "#") }
             if symbol == UInt8(ascii: "|") { continue }

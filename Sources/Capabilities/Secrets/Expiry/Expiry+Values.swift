@@ -38,14 +38,16 @@ extension Expiry {
 
     /// Keys and other text may appear between the certificates (RFC 7468, section 2).
     private static func certificateExpiries(in text: UnsafeRawBufferPointer) -> [Expiry] {
-        var (found, rest): ([Expiry], _) = ([], text)
+        var found: [Expiry] = []
+        var rest: _ = text
         while let begin = rest.find(certificateBegin) {
             rest = UnsafeRawBufferPointer(rebasing: rest[begin.upperBound...])
             guard let end = rest.find("-") else { break }
             let body = UnsafeRawBufferPointer(rebasing: rest[..<end.lowerBound])
             rest = UnsafeRawBufferPointer(rebasing: rest[end.lowerBound...])
             guard rest.starts(with: certificateEnd.bytes), let validity = validity(ofBase64: body) else { continue }
-            let (start, stop) = (Timestamp(seconds: Double(validity.notBefore)), Timestamp(seconds: Double(validity.notAfter)))
+            let start = Timestamp(seconds: Double(validity.notBefore))
+            let stop = Timestamp(seconds: Double(validity.notAfter))
             found.append(Expiry(from: start, to: stop))
         }
         return found
@@ -103,7 +105,8 @@ extension UnsafeRawBufferPointer {
     ///   fastest.
     fileprivate func find(_ word: StaticString, anchorOffset: Int = 0) -> Range<Int>? {
         guard let baseAddress else { return nil }
-        let (length, byte) = (word.utf8CodeUnitCount, Int32(word.utf8Start[anchorOffset]))
+        let length = word.utf8CodeUnitCount
+        let byte = Int32(word.utf8Start[anchorOffset])
         var start = 0
         while start + length <= count, let hit = memchr(baseAddress + start + anchorOffset, byte, count - length - start + 1) {
             start = UnsafeRawPointer(hit) - baseAddress - anchorOffset

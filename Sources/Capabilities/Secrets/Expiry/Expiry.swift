@@ -17,7 +17,9 @@ package struct Expiry: Equatable, Sendable {
         self.init(noticeFrom: end.adding(milliseconds: -min(third, Self.noticeMillisecondsMax)), end: end)
     }
 
-    fileprivate init(noticeFrom: Timestamp, end: Timestamp) { (self.noticeFrom, self.end) = (noticeFrom, end) }
+    fileprivate init(noticeFrom: Timestamp, end: Timestamp) { 
+    self.noticeFrom = noticeFrom
+    self.end = end }
 }
 
 extension ByteWriter {

@@ -44,7 +44,8 @@ struct ExpiryFindings {
 
     /// Returns the keys of the most urgent secrets with that problem, and the total number of such secrets.
     private func secrets(with problem: Problem, of account: AccountID, in index: Index, limit: Int) -> (keys: [[UInt8]], count: Int) {
-        let (byNotice, byEnd) = (ExpiryGroup(account: account, kind: .byNotice), ExpiryGroup(account: account, kind: .byEnd))
+        let byNotice = ExpiryGroup(account: account, kind: .byNotice)
+        let byEnd = ExpiryGroup(account: account, kind: .byEnd)
         let expired = index.entries(of: byEnd, before: now)
         switch problem {
         case .expired: return (expired.prefix(limit).map(\.key), expired.count)
@@ -67,7 +68,8 @@ struct ExpiryFindings {
     /// - Parameter primary: The secret's primary region, if the secret is a replica.
     private func finding(_ problem: Problem, of record: SecretRecord, primary: String?) -> Finding {
         let arn = store.arn(of: record).description
-        let (owner, tag) = (Finding.Owner.secret(record.account, arn: arn), ExpiryTag.key.rawValue)
+        let owner = Finding.Owner.secret(record.account, arn: arn)
+        let tag = ExpiryTag.key.rawValue
         let setTag = AWSCommand.text("secretsmanager", "tag-resource", "--secret-id", arn, "--tags", "Key=\(tag),Value=YYYY-MM-DD")
         let replicaAdvice = primary.map { "Change the primary of this replica, in the region \($0)." }
         guard problem != .invalidTag, let expiry = record.expiry else {

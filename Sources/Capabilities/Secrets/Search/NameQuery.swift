@@ -30,7 +30,9 @@ package struct NameQuery: Sendable {
     /// - Parameter names: Exact, case-sensitive names.
     package init(account: AccountID, prefix: String, text: String, names: [String]? = nil) {
         self.names = names.map { Set($0.map { Array($0.utf8) }) }
-        (self.account, self.prefix, substring) = (account, Array(prefix.utf8), NameSubstring(text))
+        self.account = account
+        self.prefix = Array(prefix.utf8)
+        substring = NameSubstring(text)
     }
 
     func matches(_ name: UnsafeRawBufferPointer) -> Bool {

@@ -47,7 +47,8 @@ extension StateStore {
             key.unsafeLoadUnaligned(fromByteOffset: key.byteCount - MemoryLayout<UInt64>.size, as: UInt64.self)
         }
         return try environment.read { txn in
-            var (numbers, names): (Set<UInt64>, [[UInt8]]) = ([], [])
+            var numbers: Set<UInt64> = []
+            var names: [[UInt8]] = []
             try tables.policies.raw.forEach(in: txn) { key, _ in
                 numbers.insert(number(endingKey: key))
                 return .continue

@@ -38,7 +38,10 @@ package struct NameScan: Sendable {
     private var pageEnd: [UInt8]
 
     /// - Parameter cursor: The previous page's ``next``; empty for the first page.
-    init(_ query: NameQuery, from cursor: [UInt8]) { (self.query, position, pageEnd) = (query, cursor, cursor) }
+    init(_ query: NameQuery, from cursor: [UInt8]) { 
+    self.query = query
+    position = cursor
+    pageEnd = cursor }
 
     /// Continues the scan in its own read transaction, until the page is complete or the step's budget is spent.
     mutating func step(through ranges: NameRanges, of store: StateStore, where isVisible: (SecretProtection) throws -> Bool) throws {
@@ -93,10 +96,12 @@ package struct NameScan: Sendable {
         _ found: SecretRecord, key: [UInt8], in folder: [UInt8]?, _ store: StateStore, _ txn: borrowing ReadTransaction
     ) throws {
         if let folder, folders.last?.name.utf8.elementsEqual(folder) == true {
-            let (last, countMax) = (folders.count - 1, previousFoldersSecretCount < query.folderCountLimits.laterFrom ? query.folderCountLimits.first : query.folderCountLimits.later)
+            let last = folders.count - 1
+            let countMax = previousFoldersSecretCount < query.folderCountLimits.laterFrom ? query.folderCountLimits.first : query.folderCountLimits.later
             if folders[last].secretCount < countMax { folders[last].secretCount += 1 } else { folders[last].hasMore = true }
         } else if records.count + folders.count == query.limit {
-            (next, isDone) = (pageEnd, true)
+            next = pageEnd
+            isDone = true
         } else if let folder {
             previousFoldersSecretCount += folders.last?.secretCount ?? 0
             folders.append(SecretFolder(name: String(decoding: folder, as: UTF8.self)))

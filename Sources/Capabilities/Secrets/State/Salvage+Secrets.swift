@@ -36,7 +36,8 @@ extension Salvage {
 
     /// Reports lost secrets. The listing index still has most of their names.
     private func reportLostSecrets() throws {
-        let (tables, lost) = (store.tables, lost(store.tables.secrets))
+        let tables = store.tables
+        let lost = lost(store.tables.secrets)
         guard !lost.isEmpty else { return }
         var keys = lost.keys
         try store.environment.read { txn in
@@ -75,7 +76,8 @@ extension Salvage {
     /// - Parameter other: Holds exactly one unlabelled version.
     private func keep(other: UnlabelledVersions, of record: SecretRecord, in txn: borrowing WriteTransaction) -> Bool {
         var probe = record
-        (probe.versions, probe.others) = ([], other)
+        probe.versions = []
+        probe.others = other
         guard (try? store.loadVersions(into: &probe, in: txn)) != nil, let version = probe.versions.first else {
             report(store.arn(of: record).description, "a version without a label is lost")
             return false
@@ -95,7 +97,9 @@ extension Salvage {
     }
 
     private func writeIndexRows(_ record: SecretRecord, key: [UInt8], in txn: inout WriteTransaction) throws {
-        let (tables, sortKeys, value) = (store.tables, SecretSortKeys(record), ListKey.value(record))
+        let tables = store.tables
+        let sortKeys = SecretSortKeys(record)
+        let value = ListKey.value(record)
         for order in SecretOrder.allCases {
             try tables.listing.raw.put(ListKey.key(record, at: sortKeys, order: order).span.bytes, value.span.bytes, in: &txn)
         }
@@ -106,7 +110,8 @@ extension Salvage {
     }
 
     private func lockIfPolicyIsLost(_ record: SecretRecord, in txn: inout WriteTransaction) throws {
-        let (table, key) = (store.tables.policies, StateKeys.number(record.number).array)
+        let table = store.tables.policies
+        let key = StateKeys.number(record.number).array
         guard lost(table).mayInclude(key), try !table.raw.contains(key.span.bytes, in: txn) else { return }
         let root = "arn:\(store.scope.partition):iam::\(record.account):root"
         let policy = """

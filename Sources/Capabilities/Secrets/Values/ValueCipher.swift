@@ -23,7 +23,9 @@ package struct ValueCipher: Sendable {
 
     /// - Parameter level: The feature level of the cluster that receives the new versions. Called only for a value that
     ///   has an ``Expiry`` or an author.
-    package init(_ keyring: Keyring, level: @escaping @Sendable () -> FeatureLevel) { (self.keyring, self.level) = (keyring, level) }
+    package init(_ keyring: Keyring, level: @escaping @Sendable () -> FeatureLevel) { 
+    self.keyring = keyring
+    self.level = level }
 
     // MARK: Encrypting
 

@@ -47,7 +47,9 @@ extension StateStore {
 
     /// Verifies that every value of every secret decrypts. Keeps no plaintext.
     func verifyAllValues() throws -> TableCheck {
-        var (secrets, values, lostValues) = (0, 0, 0)
+        var secrets = 0
+        var values = 0
+        var lostValues = 0
         try environment.read { txn in
             try tables.secrets.raw.forEach(in: txn) { key, _ in
                 guard let record = try record(row: key.array, in: txn) else { throw StoreError.corrupted(table: tables.secrets.name) }

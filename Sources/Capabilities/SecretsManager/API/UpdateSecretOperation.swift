@@ -93,7 +93,8 @@ enum UpdateSecretOperation: SecretOperation {
         guard case .success(let stored) = try call.store.runQuery({ try $0.value(at: address, VersionSelector(id: id)) }) else { throw .accessChanged }
         do throws(APIError) {
             if let key { try call.requireKeyAccessViaSecret([.encrypt], key, secret: stored.version.arn, version: id, alias: alias) }
-            let (old, new) = (try call.material(of: stored.version), try key?.material())
+            let old = try call.material(of: stored.version)
+            let new = try key?.material()
             guard old != nil || new != nil else { return nil }
             return ChangeSecretKey.RewrappedKey(id, to: try call.store.runQuery { try $0.valueCipher.rewrapped(stored, from: old, to: new) })
         } catch {

@@ -52,7 +52,8 @@ struct SignInCommands: AsyncParsableCommand {
                 ended = try await endRemotely(client)
                 place = "in your account in this region"
             }
-            let (name, people) = (person.asOneLine, ended.people ?? [])
+            let name = person.asOneLine
+            let people = ended.people ?? []
             let who = people.isEmpty || people == [person] ? name : "\(name) (\(people.joined(separator: ", ").asOneLine))"
             let hint = ended.similarNames.map { "Did you mean \($0.joined(separator: " or ").asOneLine)?" }
             show(

@@ -80,8 +80,11 @@ extension SignInCommands {
                 var settings = SignInSettings(
                     issuer: issuer, clientId: clientId, publicUrl: Issuer(url: publicUrl).map { "https://\($0.name)" } ?? "")
                 if !scope.isEmpty { settings.scopes = ["openid"] + scope.filter { $0 != "openid" } }
-                (settings.groupsClaim, settings.nameClaim, settings.asksUserinfo) = (groupsClaim, nameClaim, userinfo)
-                (settings.mfaAmr, settings.mfaAcr) = (mfaAmr, mfaAcr)
+                settings.groupsClaim = groupsClaim
+                settings.nameClaim = nameClaim
+                settings.asksUserinfo = userinfo
+                settings.mfaAmr = mfaAmr
+                settings.mfaAcr = mfaAcr
                 guard let unit = ["s": 1, "m": 60, "h": 3_600][sessionLimit.suffix(1)], let number = UInt32(sessionLimit.dropLast()) else {
                     throw CommandFailure(description: "--session-limit must be a duration like 8h or 90m")
                 }

@@ -15,8 +15,10 @@ package struct DescribeSignIn: AdminQuery {
 
         init(_ store: StateStore) throws {
             let stored = try store.storedSignInSettings()
-            (settings, hasClientSecret) = (stored?.settings, stored?.wrappedSecret != nil)
-            (redirectUrl, region) = (stored?.settings.redirectURL, store.scope.region)
+            settings = stored?.settings
+            hasClientSecret = stored?.wrappedSecret != nil
+            redirectUrl = stored?.settings.redirectURL
+            region = store.scope.region
         }
     }
 
@@ -84,8 +86,14 @@ struct SignInSessionSummary: Codable, Sendable {
 
     init(_ session: SignInSession) {
         func text(_ time: Timestamp) -> String { UTCTime(millisecondsSince1970: time.millisecondsSince1970).text.prefix(19) + "Z" }
-        (person, subject, email) = (session.person.name, session.person.subject, session.person.email)
-        (role, client, address, secondFactor) = (session.role.arn, session.client, session.address, session.person.hasSecondFactor)
-        (startedAt, endsAt) = (text(session.startedAt), text(session.endsAt))
+        person = session.person.name
+        subject = session.person.subject
+        email = session.person.email
+        role = session.role.arn
+        client = session.client
+        address = session.address
+        secondFactor = session.person.hasSecondFactor
+        startedAt = text(session.startedAt)
+        endsAt = text(session.endsAt)
     }
 }

@@ -50,7 +50,8 @@ enum SignInRequest: AdminRequest {
     }
 
     func answer(on node: NodeContext) async throws -> AdminHandler.Answer {
-        let (services, store) = (try node.services(), node.store)
+        let services = try node.services()
+        let store = node.store
         try await services.handle.catchUpUnlessStalled()
         let sessions = try store.signIns(at: services.now()) { _ in true }
         let providers = services.state.component(IdentityProviders.self)
@@ -91,7 +92,8 @@ enum SignInRequest: AdminRequest {
     /// Throws unless the issuer's discovery works and the issuer accepts the client. An issuer that is already allowed
     /// is contacted under its existing rule, which a failed test must not change.
     private static func verifyProvider(_ settings: SignInSettings, secret: String?, _ reach: ProviderConnectionSettings, _ services: Services) async throws {
-        let (providers, issuer) = (services.state.component(IdentityProviders.self), settings.issuer)
+        let providers = services.state.component(IdentityProviders.self)
+        let issuer = settings.issuer
         if try !providers.allows(issuer) { try await providers.allowForSignIn(issuer, reach) }
         var failure: String?
         do {

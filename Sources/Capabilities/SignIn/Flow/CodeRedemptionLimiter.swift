@@ -49,7 +49,8 @@ struct CodeRedemptionLimiter: Sendable {
 
     /// - Returns: Nil if the limit is reached and the provider must not be called.
     mutating func take(for requester: Requester, at now: ContinuousClock.Instant) -> Charge? {
-        var (usage, pool) = (usages[requester] ?? Usage(), Int?.none)
+        var usage = usages[requester] ?? Usage()
+        var pool = Int?.none
         guard usage.bucket.take(at: now) else { return nil }
         if case .network = requester {
             pool = (usage.count == 0 ? [0, 1] : [1]).first { pools[$0].take(at: now) }

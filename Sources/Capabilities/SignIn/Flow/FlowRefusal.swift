@@ -29,7 +29,10 @@ struct FlowRefusal: Error, Equatable {
     /// True if a forged code could have caused this failure, even though the reason blames the provider.
     var mayBeCallersFault = false
 
-    init(_ reason: Reason, _ message: String, cause: String? = nil) { (self.reason, self.message, self.cause) = (reason, message, cause) }
+    init(_ reason: Reason, _ message: String, cause: String? = nil) { 
+    self.reason = reason
+    self.message = message
+    self.cause = cause }
 
     init(_ error: any Error) {
         switch error {

@@ -25,7 +25,8 @@ struct FlowRequest: Sendable {
     init(_ request: borrowing HTTPRequest, knownHosts: [String]) {
         query = request.query
         body = request.bodyByteCount > Self.bodyByteCountMax ? "" : request.withBody { $0.withUnsafeBytes { String(decoding: $0, as: UTF8.self) } }
-        (dpopProof, cookies) = (request.header("dpop"), request.header("cookie") ?? "")
+        dpopProof = request.header("dpop")
+        cookies = request.header("cookie") ?? ""
         origin = SignInOrigin(address: request.remoteAddress?.addressText, userAgent: request.header("user-agent"))
         network = Self.network(of: request.remoteAddress)
         let host = request.header("host")?.lowercased() ?? ""

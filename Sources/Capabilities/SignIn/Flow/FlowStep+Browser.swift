@@ -15,7 +15,8 @@ extension FlowStep {
 
     /// `GET /v1/authorize`: sends the browser to the provider.
     mutating func authorize() async throws -> HTTPResponse {
-        let (query, settings) = (try FormFields(request.query), try await currentSettings())
+        let query = try FormFields(request.query)
+        let settings = try await currentSettings()
         let clientRequest: OAuthAuthorizationRequest
         if let sealed = query["request"] {
             guard let opened = try await open(OAuthAuthorizationRequest.self, sealed, settings) else { throw FlowRefusal.invalid("The link has expired.") }
@@ -38,7 +39,8 @@ extension FlowStep {
 
     /// `GET /v1/callback`: redeems the provider's code, and shows the person's roles.
     mutating func callback() async throws -> HTTPResponse {
-        let (query, settings) = (try FormFields(request.query), try await currentSettings())
+        let query = try FormFields(request.query)
+        let settings = try await currentSettings()
         guard let state = try await open(StateTicket.self, query["state"], settings) else { throw Self.expired }
         try checkBrowser(is: state.browser)
         authorization = state.authorization
@@ -67,7 +69,8 @@ extension FlowStep {
 
     /// Handles the role selection form and issues the authorization code to the client.
     mutating func chooseRole() async throws -> HTTPResponse {
-        let (form, settings) = (try FormFields(request.body), try await currentSettings())
+        let form = try FormFields(request.body)
+        let settings = try await currentSettings()
         guard let choice = try await open(RoleChoiceTicket.self, form["ticket"], settings) else { throw Self.expired }
         try checkBrowser(is: choice.browser)
         let clientRequest = choice.authorization

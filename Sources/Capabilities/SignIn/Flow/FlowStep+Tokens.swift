@@ -23,7 +23,8 @@ extension FlowStep {
 
     /// `POST /v1/token`: AWS's CreateOAuth2Token.
     mutating func token() async throws -> HTTPResponse {
-        let (members, settings) = (try jsonBody(), try await currentSettings())
+        let members = try jsonBody()
+        let settings = try await currentSettings()
         let client = try FlowClient.named(members["clientId"]?.text)
         switch members["grantType"]?.text {
         case "authorization_code":
@@ -40,7 +41,8 @@ extension FlowStep {
 
     /// `POST /v1/revoke`: signs out. As in RFC 7009, a token that is already invalid counts as revoked.
     mutating func revoke() async throws -> HTTPResponse {
-        let (members, settings) = (try jsonBody(), try await currentSettings())
+        let members = try jsonBody()
+        let settings = try await currentSettings()
         let id = try await session(ofRefreshTokenIn: members, try FlowClient.named(members["clientId"]?.text), settings, for: "SignOut")
         if let id { try await signInService.end(id, binding: try thumbprint(for: FlowPath.revoke, settings), from: request.origin) }
         return Self.response(isFromStranger: id == nil) { _ in }
@@ -99,7 +101,8 @@ extension FlowStep {
     // MARK: Responses
 
     private func response(_ grant: SignInService.Grant, _ client: FlowClient, _ settings: SignInSettings, idToken: String?) throws -> HTTPResponse {
-        let (session, credentials) = (grant.session, grant.credentials)
+        let session = grant.session
+        let credentials = grant.credentials
         let refreshToken = try signInService.seal.seal(RefreshTicket(session: session.id, client: client), under: settings, until: session.endsAt)
         return Self.response(isFromStranger: false) { json in
             json.object("accessToken") { json in
@@ -121,7 +124,9 @@ extension FlowStep {
     /// The AWS CLI names its cache file after `sub`, which includes the region so that sessions in two regions do not
     /// overwrite each other.
     private func idToken(_ grant: SignInService.Grant, _ client: FlowClient, _ settings: SignInSettings) -> String {
-        let (role, name, scope) = (grant.session.role, grant.session.person.name, services.scope)
+        let role = grant.session.role
+        let name = grant.session.person.name
+        let scope = services.scope
         let claims = JSONWriter.text { json in
             json.member("iss", settings.publicUrl)
             json.member("aud", client.id)

@@ -62,11 +62,15 @@ struct OAuthAuthorizationRequest: Equatable, Sendable {
         guard ["SHA-256", "S256"].contains(query["code_challenge_method"]), let text = query["code_challenge"],
             let challenge = Base64URL.decode(text.utf8.span.bytes), challenge.count == Digest.byteCount
         else { throw .invalid("The link must have a whole code_challenge, with the method SHA-256.") }
-        (self.state, self.challenge) = (state, challenge)
+        self.state = state
+        self.challenge = challenge
     }
 
     init(from reader: inout ByteReader) throws(DecodingFailure) {
-        (client, redirectURI, state, challenge) = (try reader.enumCase(), try reader.text(), try reader.text(), try reader.bytes(Digest.byteCount))
+        client = try reader.enumCase()
+        redirectURI = try reader.text()
+        state = try reader.text()
+        challenge = try reader.bytes(Digest.byteCount)
     }
 
     func write(to bytes: inout [UInt8]) {

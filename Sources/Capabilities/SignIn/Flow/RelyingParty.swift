@@ -60,7 +60,8 @@ struct RelyingParty: Sendable {
     /// Tries each ``ClientAuthentication`` until the provider accepts the client. Failed client authentication does not
     /// consume the code.
     func redeem(_ code: String, verifier: String, at discovery: DiscoveryDocument) async throws -> ProviderAnswer {
-        let (endpoint, secret) = (try Self.required(discovery.tokenEndpoint, "token_endpoint"), try clientSecret())
+        let endpoint = try Self.required(discovery.tokenEndpoint, "token_endpoint")
+        let secret = try clientSecret()
         let site = services.state.component(SignInSite.self)
         func send(_ method: ClientAuthentication) async throws -> ProviderAnswer {
             let (authorization, fields) = method.credentials(id: settings.clientId, secret: secret)

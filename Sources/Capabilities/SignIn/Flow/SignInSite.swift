@@ -86,7 +86,8 @@ final class SignInSite: Site {
     /// Counts, logs and audits a refusal. A refusal that concerns a session gets an audit record with the person's
     /// name; others are only counted, like all unauthenticated requests.
     private func record(_ refusal: FlowRefusal, of step: FlowStep) {
-        let (reason, origin) = (refusal.reason.rawValue, step.request.origin)
+        let reason = refusal.reason.rawValue
+        let origin = step.request.origin
         refusalCounts.withLock { $0[refusal.reason, default: 0] += 1 }
         if refusal.cause != nil, let settings = try? step.services.state.store.storedSignInSettings() {
             failures.withLock { $0.recordFailure(refusal, under: settings, at: .now) }

@@ -45,11 +45,15 @@ struct StateTicket: SignInTicket {
     private let seed: [UInt8]
 
     init(_ authorization: OAuthAuthorizationRequest, browser: Digest) {
-        (self.authorization, self.browser, seed) = (authorization, browser, SecureRandom.bytes(Digest.byteCount))
+        self.authorization = authorization
+        self.browser = browser
+        seed = SecureRandom.bytes(Digest.byteCount)
     }
 
     init(from reader: inout ByteReader) throws(DecodingFailure) {
-        (authorization, browser, seed) = (try OAuthAuthorizationRequest(from: &reader), try reader.sha256(), try reader.bytes(Digest.byteCount))
+        authorization = try OAuthAuthorizationRequest(from: &reader)
+        browser = try reader.sha256()
+        seed = try reader.bytes(Digest.byteCount)
     }
 
     func write(to bytes: inout [UInt8]) {
@@ -72,10 +76,15 @@ struct RoleChoiceTicket: SignInTicket {
     let browser: Digest
     let person: Person
 
-    init(_ state: StateTicket, _ person: Person) { (authorization, browser, self.person) = (state.authorization, state.browser, person) }
+    init(_ state: StateTicket, _ person: Person) { 
+    authorization = state.authorization
+    browser = state.browser
+    self.person = person }
 
     init(from reader: inout ByteReader) throws(DecodingFailure) {
-        (authorization, browser, person) = (try OAuthAuthorizationRequest(from: &reader), try reader.sha256(), try Person(from: &reader))
+        authorization = try OAuthAuthorizationRequest(from: &reader)
+        browser = try reader.sha256()
+        person = try Person(from: &reader)
     }
 
     func write(to bytes: inout [UInt8]) {
@@ -95,12 +104,17 @@ struct CodeTicket: SignInTicket {
     let challenge: Digest
 
     init(session: [UInt8], _ authorization: OAuthAuthorizationRequest) {
-        (self.session, client, redirect) = (session, authorization.client, authorization.redirectURI.sha256)
+        self.session = session
+        client = authorization.client
+        redirect = authorization.redirectURI.sha256
         challenge = Digest(bytes32: authorization.challenge.span.bytes)
     }
 
     init(from reader: inout ByteReader) throws(DecodingFailure) {
-        (session, client, redirect, challenge) = (try reader.field(), try reader.enumCase(), try reader.sha256(), try reader.sha256())
+        session = try reader.field()
+        client = try reader.enumCase()
+        redirect = try reader.sha256()
+        challenge = try reader.sha256()
     }
 
     func write(to bytes: inout [UInt8]) {
@@ -117,8 +131,12 @@ struct RefreshTicket: SignInTicket {
     let session: [UInt8]
     let client: FlowClient
 
-    init(session: [UInt8], client: FlowClient) { (self.session, self.client) = (session, client) }
-    init(from reader: inout ByteReader) throws(DecodingFailure) { (session, client) = (try reader.field(), try reader.enumCase()) }
+    init(session: [UInt8], client: FlowClient) { 
+    self.session = session
+    self.client = client }
+    init(from reader: inout ByteReader) throws(DecodingFailure) { 
+    session = try reader.field()
+    client = try reader.enumCase() }
 
     func write(to bytes: inout [UInt8]) {
         bytes.write(field: session)
@@ -145,7 +163,8 @@ extension String {
 
     /// The string in Base64, with the standard alphabet and padding.
     var base64: String {
-        let (bytes, count) = (Array(utf8), Base64.encodedCount(utf8.count))
+        let bytes = Array(utf8)
+        let count = Base64.encodedCount(utf8.count)
         return String(unsafeUninitializedCapacity: count) { text in
             bytes.withUnsafeBytes { Base64.encode($0, into: UnsafeMutableRawBufferPointer(start: text.baseAddress, count: count)) }
             return count

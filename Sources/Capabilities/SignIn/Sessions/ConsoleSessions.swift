@@ -29,7 +29,8 @@ enum RenewConsoleSession: Operation {
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
         try call.current().map { call throws(APIError) in
             var session = try call.consoleSession()
-            let (now, id) = (call.services.now().millisecondsSince1970 / 1_000, call.principal.accessKeyID)
+            let now = call.services.now().millisecondsSince1970 / 1_000
+            let id = call.principal.accessKeyID
             session.expiresAt = min(now + lifetimeSeconds, session.consoleExpiryMax)
             guard let credentials = try? call.services.sessionKeys.tokens().issue(session, in: call.principal.account, accessKeyID: id) else {
                 throw .internalFailure

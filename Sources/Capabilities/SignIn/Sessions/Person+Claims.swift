@@ -67,7 +67,8 @@ extension Person {
         var email = Self.verifiedEmail(token) ?? Self.verifiedEmail(userinfo)
         if isPrivateGoogleAccount, !["gmail.com", "googlemail.com"].contains(email?.split(separator: "@").last) { email = nil }
 
-        var (sentName, isUnverified) = (email ?? subject, false)
+        var sentName = email ?? subject
+        var isUnverified = false
         if let claim = settings.nameClaim {
             guard case .one(let text)? = claims[claim.lowercased()], !text.isEmpty else {
                 throw .unusableClaims("The provider sent no claim \(claim), which names the person here.")
@@ -75,7 +76,8 @@ extension Person {
             // Some providers never say whether an address is verified. By choosing this claim, the operator has chosen
             // to trust such addresses.
             let isMarkedUnverified = isPrivateGoogleAccount || [token, userinfo].contains { ($0["email_verified"] ?? .one("true")) != .one("true") }
-            (sentName, isUnverified) = (text, claim.lowercased() == "email" && isMarkedUnverified && text.lowercased() != email)
+            sentName = text
+            isUnverified = claim.lowercased() == "email" && isMarkedUnverified && text.lowercased() != email
         }
         let name = Self.sessionName(sentName, isUnverified: isUnverified, subject: subject)
         let unverified = Self.union(token["email"], userinfo["email"]).filter { $0.lowercased() != email && $0.utf8.count <= 254 }
@@ -87,7 +89,8 @@ extension Person {
         for claim in Self.discardedClaims { claims[claim] = nil }
         let omitted = unreadable.filter { !Self.essentialClaims.contains($0) }
         claims[InternalClaim.omittedClaims] = omitted.isEmpty ? nil : .list(omitted)
-        let (methods, levels) = (token["amr"]?.texts ?? [], token["acr"]?.texts ?? [])
+        let methods = token["amr"]?.texts ?? []
+        let levels = token["acr"]?.texts ?? []
         self.init(
             attemptID: SecureRandom.bytes(Self.attemptIDByteCount), verifiedAt: now, issuer: settings.issuer, audience: settings.clientId,
             subject: subject, name: name,

@@ -9,7 +9,9 @@ package struct SignInOrigin: Sendable {
     package let address: String?
     package let userAgent: String?
 
-    package init(address: String?, userAgent: String?) { (self.address, self.userAgent) = (address, userAgent.map { String($0.prefix(256)) }) }
+    package init(address: String?, userAgent: String?) { 
+    self.address = address
+    self.userAgent = userAgent.map { String($0.prefix(256)) } }
 }
 
 /// Evaluates one role's trust policy for a person who is signing in.
@@ -46,9 +48,15 @@ package struct RoleTrustCheck: RequestOrigin {
         role = SignInRole(account: account.basis.account, id: found.identity.id, name: found.identity.name, arn: found.identity.arn)
         let provider = settings.providerARN(account: role.account.description, partition: services.scope.partition)
         identity = Session.WebIdentity(provider: provider, subject: person.subject, audience: person.audience)
-        (self.person, self.origin, self.resource, trustText) = (person, origin, resource, found.trustPolicy)
+        self.person = person
+        self.origin = origin
+        self.resource = resource
+        trustText = found.trustPolicy
         facts = person.facts
-        (trust, tags, now, region) = (policy.forSignIn, found.tags, services.now(), services.scope.region)
+        trust = policy.forSignIn
+        tags = found.tags
+        now = services.now()
+        region = services.scope.region
     }
 
     /// False if the provider's token lists the person's roles and this role is not among them.

@@ -24,8 +24,10 @@ package struct SignInSeal: Sendable {
     /// - Parameter purpose: A label for the kind of message. The message opens only under the same label.
     package func seal(_ message: [UInt8], for purpose: String, until expiry: Timestamp) throws(SignInFailure) -> String {
         guard let current = try? store.sessionKeys().keys.current else { throw .unavailable }
-        let (salt, nonce) = (SecureRandom.bytes(Self.saltByteCount), Self.nonce)
-        var (sealed, plaintext) = ([UInt8](), [UInt8]())
+        let salt = SecureRandom.bytes(Self.saltByteCount)
+        let nonce = Self.nonce
+        var sealed = [UInt8]()
+        var plaintext = [UInt8]()
         sealed.write(current.number)
         sealed.write(raw: salt)
         plaintext.write(expiry)
@@ -42,11 +44,13 @@ package struct SignInSeal: Sendable {
             (try reader.number(UInt32.self), try reader.bytes(Self.saltByteCount), try reader.rest())
         }
         guard let (number, salt, sealed) = parts, let master = try? store.sessionKeys().keys.key(number, at: now) else { return nil }
-        let (key, nonce) = (key(master, salt: salt, purpose: purpose), Self.nonce)
+        let key = key(master, salt: salt, purpose: purpose)
+        let nonce = Self.nonce
         var plaintext: [UInt8] = []
         do { try AESGCM.open(sealed.span.bytes, key: key.bytes, nonce: nonce.span.bytes, aad: RawSpan(), into: &plaintext) } catch { return nil }
         return try? ByteReader.decode(plaintext.span.bytes) { reader throws(DecodingFailure) -> [UInt8]? in
-            let (expiry, message) = (try reader.timestamp(), try reader.rest())
+            let expiry = try reader.timestamp()
+            let message = try reader.rest()
             return now < expiry ? message : nil
         }
     }

@@ -160,12 +160,15 @@ package struct SignInService: Sendable {
     }
 
     private func grant(_ signIn: SignInSession, _ admission: RoleTrustCheck, as action: String, from origin: SignInOrigin) async throws -> Grant {
-        let (now, reference) = (services.now().millisecondsSince1970 / 1_000, signIn.reference)
+        let now = services.now().millisecondsSince1970 / 1_000
+        let reference = signIn.reference
         guard now < reference.endsAt else { throw SignInFailure.ended }
         var session = Session(
             .role(id: signIn.role.id, name: signIn.role.name), name: reference.person, issuedAt: now,
             expiresAt: min(now + Self.credentialSeconds, reference.endsAt))
-        (session.signIn, session.sourceIdentity, session.webIdentity) = (reference, reference.person, admission.identity)
+        session.signIn = reference
+        session.sourceIdentity = reference.person
+        session.webIdentity = admission.identity
         let key = AccessKeyID.make(prefix: .temporary, account: reference.account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
         let principal = Principal(.session(session), in: reference.account, accessKeyID: key, partition: services.scope.partition)
         // Renewals count against their role's quota, like every other call by its sessions.

@@ -19,7 +19,9 @@ extension StoredSignInSettings {
         try reader.expect(Self.format)
         settings = SignInSettings(issuer: try reader.text(), clientId: try reader.text(), publicUrl: try reader.text())
         settings.groupsClaim = try reader.text()
-        (settings.scopes, settings.mfaAmr, settings.mfaAcr) = (try reader.texts(), try reader.texts(), try reader.texts())
+        settings.scopes = try reader.texts()
+        settings.mfaAmr = try reader.texts()
+        settings.mfaAcr = try reader.texts()
         settings.nameClaim = try reader.optionalText(max: .max)
         settings.asksUserinfo = try reader.flag()
         settings.sessionSeconds = Int(try reader.number(UInt32.self))
@@ -51,7 +53,10 @@ extension Person {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
         attemptID = try reader.bytes(Self.attemptIDByteCount)
         verifiedAt = try reader.timestamp()
-        (issuer, audience, subject, name) = (try reader.text(), try reader.text(), try reader.text(), try reader.text())
+        issuer = try reader.text()
+        audience = try reader.text()
+        subject = try reader.text()
+        name = try reader.text()
         hasSecondFactor = try reader.flag()
         listedRoles = try reader.optional { reader throws(DecodingFailure) in try reader.texts() }
         let list = try reader.list { reader throws(DecodingFailure) -> (String, Claims.Value) in

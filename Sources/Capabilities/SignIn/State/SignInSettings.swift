@@ -24,7 +24,10 @@ package struct SignInSettings: Codable, Equatable, Sendable {
     /// How long a session can be renewed.
     package var sessionSeconds = sessionSecondsDefault
 
-    package init(issuer: String, clientId: String, publicUrl: String) { (self.issuer, self.clientId, self.publicUrl) = (issuer, clientId, publicUrl) }
+    package init(issuer: String, clientId: String, publicUrl: String) { 
+    self.issuer = issuer
+    self.clientId = clientId
+    self.publicUrl = publicUrl }
 
     /// The redirect URI that the operator registers at the provider.
     package var redirectURL: String { publicUrl + "/v1/callback" }

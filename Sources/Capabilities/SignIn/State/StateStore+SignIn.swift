@@ -87,7 +87,8 @@ extension StateStore {
     func forEachSignIn(
         prefix: [UInt8] = [], after id: [UInt8]? = nil, in txn: borrowing some Transaction & ~Copyable, _ visit: (SignInSession) -> Step
     ) throws {
-        let (table, prefix) = (tables.signIn, SignInKey.sessions + prefix)
+        let table = tables.signIn
+        let prefix = SignInKey.sessions + prefix
         try table.raw.forEach(prefix: prefix.span.bytes, from: id.map { .after(SignInKey.sessions + $0) } ?? .edge, in: txn) { key, sealed in
             let row = try keyring.openRecord(sealed, table: table.name, key: key)
             return visit(try decode(table) { try ByteReader.decode(row.span.bytes, SignInSession.init(from:)) })

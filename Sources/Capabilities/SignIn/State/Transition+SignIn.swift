@@ -16,7 +16,8 @@ extension Transition {
     }
 
     mutating func offer(_ session: SignInSession, in txn: inout WriteTransaction) throws {
-        let (person, id) = (session.person, session.id)
+        let person = session.person
+        let id = session.id
         guard let settings = try store.storedSignInSettings(in: txn)?.settings, person.matches(settings),
             try !store.wasEnded(person, for: session.role.account, at: mutation.level, in: txn)
         else { throw StoreFailure.accessChanged }
@@ -50,13 +51,15 @@ extension Transition {
         let subjects = Set(try signIns(in: txn) { isAnyName ? $0.person.hasName(name) : $0.person.hasVerifiedName(name) }.map(\.subject))
         try end(try signIns(in: txn) { subjects.contains($0.person.sessionPrefix) }, in: &txn)
         // Record the time, since the person may be on the role selection page right now.
-        let (key, time) = (SignInKey.lastEnded(of: name), mutation.at)
+        let key = SignInKey.lastEnded(of: name)
+        let time = mutation.at
         try seal(tables.signIn, key: key.span.bytes, in: &txn) { $0.write(time) }
     }
 
     /// - Parameter person: A ``Person/sessionPrefix``.
     mutating func endSignInsInAccount(of person: [UInt8], in txn: inout WriteTransaction) throws {
-        let (account, time) = (mutation.account, mutation.at)
+        let account = mutation.account
+        let time = mutation.at
         try end(try signIns(prefix: person, in: txn) { $0.role.account == account }, in: &txn)
         // Without this row, resubmitting the role selection form would start a new session without going through the
         // provider.
@@ -86,7 +89,10 @@ extension Transition {
         let endsAt: Timestamp
 
         init(_ session: SignInSession) {
-            (id, subject, account, endsAt) = (session.id, session.person.sessionPrefix, session.role.account, session.endsAt)
+            id = session.id
+            subject = session.person.sessionPrefix
+            account = session.role.account
+            endsAt = session.endsAt
         }
     }
 

@@ -13,7 +13,9 @@ package final class AdmissionControl: Sendable {
         private let isFinished = Atomic(false)
 
         fileprivate init(_ admission: AdmissionControl, _ cost: CostClass, _ share: CallerShare) {
-            (self.admission, self.cost, self.share) = (admission, cost, share)
+            self.admission = admission
+            self.cost = cost
+            self.share = share
         }
 
         deinit { finish() }

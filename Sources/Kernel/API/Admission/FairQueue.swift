@@ -165,8 +165,12 @@ struct FairQueue<Item> {
         let account = accounts[share.account] ?? Account()
         let caller = account.callers[share.caller] ?? Caller()
         counter += 1
-        if account.usage.isIdle { (account.usage.lastTurn, accounts[share.account]) = (counter, account) }
-        if caller.usage.isIdle { (caller.usage.lastTurn, account.callers[share.caller]) = (counter, caller) }
+        if account.usage.isIdle { 
+        account.usage.lastTurn = counter
+        accounts[share.account] = account }
+        if caller.usage.isIdle { 
+        caller.usage.lastTurn = counter
+        account.callers[share.caller] = caller }
         return (account, caller)
     }
 
@@ -179,8 +183,10 @@ struct FairQueue<Item> {
     private mutating func start(_ account: Account, _ caller: Caller) {
         counter += 1
         total.running += 1
-        (account.usage.running, account.usage.lastTurn) = (account.usage.running + 1, counter)
-        (caller.usage.running, caller.usage.lastTurn) = (caller.usage.running + 1, counter)
+        account.usage.running += 1
+        account.usage.lastTurn = counter
+        caller.usage.running += 1
+        caller.usage.lastTurn = counter
     }
 
     private mutating func updateWaiting(_ entry: Entry, _ sign: Int, _ account: Account, _ caller: Caller) {

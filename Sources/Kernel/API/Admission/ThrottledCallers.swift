@@ -30,7 +30,9 @@ package final class ThrottledCallers: Sendable {
             guard callers[share] != nil || callers.count < Self.countMax else { return }
             var caller =
                 callers[share] ?? Caller(account: account, name: Self.name(of: principal, partition), action: action, firstThrottledAt: now, lastThrottledAt: now)
-            (caller.action, caller.count, caller.lastThrottledAt) = (action, caller.count + 1, now)
+            caller.action = action
+            caller.count += 1
+            caller.lastThrottledAt = now
             callers[share] = caller
         }
     }

@@ -19,7 +19,11 @@ package struct AccessCheck {
 
     init(_ call: Call, _ rights: CallerRights, on resource: Resource, _ description: ResourceDescription) throws(APIError) {
         guard let name = description.name else { throw .invalidName }
-        (self.resource, self.name, displayName, policy, customDecision) = (resource, name, description.displayName, description.policy, description.decide)
+        self.resource = resource
+        self.name = name
+        displayName = description.displayName
+        policy = description.policy
+        customDecision = description.decide
         facts = RequestFacts(call: call, rights: rights, resource: description.facts, input: description.conditions)
     }
 

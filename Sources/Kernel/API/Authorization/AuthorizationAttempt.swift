@@ -49,7 +49,8 @@ struct AuthorizationAttempt<Value: Sendable>: Sendable {
     func run() throws(APIError) -> Reply<Value> {
         // Read the indexes before any state that authorization depends on. If they are the same at the end, that state
         // has not changed.
-        let (index, accountIndex) = (authorizer.applier.accessIndex, authorizer.applier.accountIndex)
+        let index = authorizer.applier.accessIndex
+        let accountIndex = authorizer.applier.accountIndex
         return try caughtUp(call).flatMap { call throws(APIError) in
             try Reply.result { () throws(APIError) in try authorize(call) }.flatMap { decision throws(APIError) in
                 switch decision {

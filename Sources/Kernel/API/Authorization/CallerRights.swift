@@ -26,7 +26,12 @@ package final class CallerRights: Sendable {
         person: SignedInPerson? = nil
     ) {
         self.person = person
-        (self.caller, self.policies, self.tags, self.arn, self.basis, self.sourceAccountBasis) = (caller, policies, tags, arn, basis, sourceAccountBasis)
+        self.caller = caller
+        self.policies = policies
+        self.tags = tags
+        self.arn = arn
+        self.basis = basis
+        self.sourceAccountBasis = sourceAccountBasis
     }
 }
 

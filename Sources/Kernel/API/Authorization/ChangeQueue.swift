@@ -83,7 +83,8 @@ package final class ChangeQueue: Sendable {
                     queue.burstCount += 1
                     return nil
                 }
-                (queue.burstCount, queue.conflicts) = (0, conflicts)
+                queue.burstCount = 0
+                queue.conflicts = conflicts
                 return queue.randomBackoff
             }
             guard let pause else { return .now(outcome) }
@@ -92,7 +93,8 @@ package final class ChangeQueue: Sendable {
     }
 
     private func beginTurn(_ call: Call) -> Reply<Void> {
-        let (caller, eventLoop) = (call.principal.arn, call.eventLoop)
+        let caller = call.principal.arn
+        let eventLoop = call.eventLoop
         return update(call.account) { queue -> Reply<Void> in
             guard queue.isBusy else {
                 queue.isBusy = true
@@ -118,7 +120,8 @@ package final class ChangeQueue: Sendable {
             queue.conflicts.writeCount = conflicts.writeCount
             if queue.burstCount >= Self.burstCount {
                 if conflicts.changeCount != queue.conflicts.changeCount { pause = max(pause, queue.randomBackoff) }
-                (queue.burstCount, queue.conflicts) = (0, conflicts)
+                queue.burstCount = 0
+                queue.conflicts = conflicts
             }
             queue.resumeAt = .now() + pause
             let next = queue.takeNext()

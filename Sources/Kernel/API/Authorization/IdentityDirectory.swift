@@ -19,7 +19,9 @@ package final class IdentityDirectory: Sendable {
         let appliedIndex: UInt64
 
         fileprivate init(identities: AccountIdentities, basis: AccessBasis, appliedIndex: UInt64) {
-            (self.identities, self.basis, self.appliedIndex) = (identities, basis, appliedIndex)
+            self.identities = identities
+            self.basis = basis
+            self.appliedIndex = appliedIndex
         }
 
         /// Returns the command that writes the changes made in a copy of ``identities``.

@@ -30,7 +30,10 @@ package struct RequestFacts<Origin: RequestOrigin> {
     let input: ConditionValues
 
     package init(call: Origin, rights: CallerRights, resource: (any ResourceAttributes)?, input: @escaping ConditionValues) {
-        (self.call, self.rights, self.resource, self.input) = (call, rights, resource, input)
+        self.call = call
+        self.rights = rights
+        self.resource = resource
+        self.input = input
     }
 
     package func value(_ key: ConditionKey) -> ContextValue? {

@@ -84,7 +84,12 @@ package struct ResourceDescription {
         name: ResourceName?, displayName: String?, policy: Policy? = nil, facts: (any ResourceAttributes)? = nil, conditions: @escaping ConditionValues,
         decide: ((Action) throws(APIError) -> Decision)? = nil
     ) {
-        (self.name, self.displayName, self.policy, self.facts, self.conditions, self.decide) = (name, displayName, policy, facts, conditions, decide)
+        self.name = name
+        self.displayName = displayName
+        self.policy = policy
+        self.facts = facts
+        self.conditions = conditions
+        self.decide = decide
     }
 }
 

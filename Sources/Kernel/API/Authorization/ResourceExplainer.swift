@@ -26,7 +26,10 @@ package struct ResourceAccessDetails {
         package let displayName: String
 
         package init(name: String, action: Action, context: [Tag], displayName: String) {
-            (self.name, self.action, self.context, self.displayName) = (name, action, context, displayName)
+            self.name = name
+            self.action = action
+            self.context = context
+            self.displayName = displayName
         }
     }
 
@@ -45,6 +48,8 @@ package struct ResourceAccessDetails {
     package var note: String?
 
     package init(name: ResourceName, arn: String, requestKeys: Set<ConditionKey>) {
-        (self.name, self.arn, self.requestKeys) = (name, arn, requestKeys)
+        self.name = name
+        self.arn = arn
+        self.requestKeys = requestKeys
     }
 }

@@ -15,7 +15,10 @@ package struct SignedInPerson: Sendable {
     ///   - claims: Keyed by lowercase claim name.
     ///   - secondFactorAt: Nil if the person used no second factor.
     package init(names: [String], issuer: String, claims: [String: ContextValue], secondFactorAt: Timestamp?) {
-        (self.names, self.issuer, self.claims, self.secondFactorAt) = (names, Issuer(url: issuer), claims, secondFactorAt)
+        self.names = names
+        self.issuer = Issuer(url: issuer)
+        self.claims = claims
+        self.secondFactorAt = secondFactorAt
     }
 
     package func value(_ key: ConditionKey, at now: Timestamp) -> ContextValue? {

@@ -6,7 +6,9 @@ package struct QueryInteger: Shape {
     /// Whether validation messages omit the value. IAM omits it; STS shows it.
     let isSensitive: Bool
 
-    package init(range: ClosedRange<Int>, isSensitive: Bool = true) { (self.range, self.isSensitive) = (range, isSensitive) }
+    package init(range: ClosedRange<Int>, isSensitive: Bool = true) { 
+    self.range = range
+    self.isSensitive = isSensitive }
 
     package var placeholder: Int { range.lowerBound }
 

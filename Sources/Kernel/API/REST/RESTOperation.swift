@@ -66,7 +66,9 @@ package struct RESTRoute: Sendable {
     private let segments: [Substring]
 
     package init(_ method: String, _ path: String, status: UInt16 = 200) {
-        (self.method, self.status, segments) = (method, status, path.split(separator: "/"))
+        self.method = method
+        self.status = status
+        segments = path.split(separator: "/")
     }
 
     /// The path up to its first `{Name}`, without a trailing slash.

@@ -28,7 +28,8 @@ package final class CallRecorder: Sendable {
     private let batchers = PerLoop<RecordBatcher>()
 
     package init(_ trail: Trail, keeping retention: Retention, cluster: any ClusterTrails) {
-        (self.trail, self.cluster) = (trail, cluster)
+        self.trail = trail
+        self.cluster = cluster
         quota = Mutex(RefusalAuditQuota(of: retention))
     }
 

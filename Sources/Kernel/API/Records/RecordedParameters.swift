@@ -26,7 +26,9 @@ package struct RecordedParameters: Sendable {
     ///   - maps: The names whose values are maps with caller-chosen keys. These maps are recorded unfiltered.
     package init(_ names: String, policies: [String] = [], maps: [String] = []) {
         let pairs = names.split(whereSeparator: \.isWhitespace).map { (String($0), MemberPath.lowerCamelCase(String($0))) }
-        (spellings, self.policies, self.maps) = (Dictionary(pairs) { first, _ in first }, Set(policies), Set(maps))
+        spellings = Dictionary(pairs) { first, _ in first }
+        self.policies = Set(policies)
+        self.maps = Set(maps)
     }
 
     init(joining all: [RecordedParameters]) {
@@ -72,7 +74,10 @@ package struct RecordedParameters: Sendable {
 
     /// Removes the whitespace between JSON tokens, and shortens runs of whitespace within strings to eight characters.
     private func withoutPadding(_ document: String) -> String {
-        var (kept, isInString, isEscaped, blanks) = ([UInt8](), false, false, 0)
+        var kept = [UInt8]()
+        var isInString = false
+        var isEscaped = false
+        var blanks = 0
         for byte in document.utf8 {
             blanks = byte <= UInt8(ascii: " ") ? blanks + 1 : 0
             if blanks <= (isInString ? 8 : 0) { kept.append(byte) }

@@ -40,7 +40,8 @@ struct RefusalAuditQuota {
     mutating func admits(_ fields: AuditFields) -> Bool {
         // Charge the role or provider rather than the session: callers choose session names, and a provider can vouch
         // for any number of subjects.
-        let (account, byteCount) = (fields[.account] ?? "", Double(fields.bytes.count))
+        let account = fields[.account] ?? ""
+        let byteCount = Double(fields.bytes.count)
         let caller = fields[.role] ?? fields[.provider] ?? (fields[.callerType] == "FederatedUser" ? nil : fields[.caller]) ?? "federated users"
         let callerKey = "\(account) \(caller)"
         if used[account, default: 0] + byteCount <= burstByteCount, used[callerKey, default: 0] + 2 * byteCount <= burstByteCount {
@@ -66,7 +67,8 @@ struct RefusalAuditQuota {
     mutating func takeSummaries() -> [AuditFields] {
         used = used.compactMapValues { [bytesPerSecond] in $0 > bytesPerSecond ? $0 - bytesPerSecond : nil }
         return exchange(&counts, with: [:]).map { account, counted in
-            let (callers, addresses) = (counted.callers.sorted(), counted.addresses.sorted().joined(separator: " "))
+            let callers = counted.callers.sorted()
+            let addresses = counted.addresses.sorted().joined(separator: " ")
             var fields = AuditFields(
                 .read, "RefusedRequests", ["count": "\(counted.total)", "callers": callers.joined(separator: " "), "addresses": addresses])
             for (call, count) in counted.calls.sorted(by: <) { fields.add(.detail, "calls=\(call): \(count)") }

@@ -198,7 +198,8 @@ package final class APIResponder: Responder {
         guard let written = recorder.end(exchange, refusal, services, on: eventLoop) else { return .now(response(result, exchange)) }
         let hasPendingRecord = refusal == nil && exchange.audit?.isPendingInState == true
         // Release the record's memory for the next call while this one waits for the disk.
-        (exchange.audit, exchange.resource) = (nil, .any)
+        exchange.audit = nil
+        exchange.resource = .any
         return .after(written) { [self] isWritten in
             if isWritten, hasPendingRecord { recorder.didRecord(exchange) }
             if isWritten || !recorder.trail.isStrict { return response(result, exchange) }

@@ -12,7 +12,8 @@ extension Call {
             call.state = state
             if services.authorizer.cachedRights(of: call) != nil { return .now(call) }
             let directory = services.identities
-            let (own, lender) = (try directory.current(account), try directory.sourceAccount(of: principal))
+            let own = try directory.current(account)
+            let lender = try directory.sourceAccount(of: principal)
             if own.map(directory.isCurrent) ?? true, lender.map(directory.isCurrent) ?? true { return .now(call) }
             // The account change is applied but not yet visible, so wait for the state's next commit.
             return try withAPIErrors { () throws(StateFailure) in try state.read(nil) { _ in () } }.map { [call] _ in call }

@@ -27,7 +27,9 @@ package struct LongPoll: Sendable {
         guard call.principal.session == nil || call.sessionToken != nil else {
             throw APIError(.invalidParameter, "This call cannot be presigned. Send the session token in the header X-Amz-Security-Token.")
         }
-        (client, admission, share) = (call.client, call.services.admission, CallerShare(of: call.principal))
+        client = call.client
+        admission = call.services.admission
+        share = CallerShare(of: call.principal)
         guard let number = admission.enqueue(.watch, for: share, byteCount: byteCount, { _ in evict() }) else { throw .tooManyWatchers }
         self.number = number
         guard client.beginLongPoll(interrupt) else {
@@ -67,7 +69,8 @@ extension Call {
     package func resumed() -> Call {
         var call = self
         var view = services.state.account(account, at: services.now(), on: eventLoop)
-        (view.isCurrent, view.audit) = (state.isCurrent, state.audit)
+        view.isCurrent = state.isCurrent
+        view.audit = state.audit
         view.audit?.moveTime(to: view.now.millisecondsSince1970)
         call.state = view
         return call

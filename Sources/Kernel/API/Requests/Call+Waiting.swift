@@ -10,7 +10,9 @@ extension Call {
     package func wait<Value: Sendable>(
         until deadline: NIODeadline, endsWithClient: Bool = true, for query: @escaping @Sendable (StateStore) throws -> Value?
     ) throws(APIError) -> Reply<Value?> {
-        let (eventLoop, state, client) = (eventLoop, services.state, endsWithClient ? client : nil)
+        let eventLoop = eventLoop
+        let state = services.state
+        let client = endsWithClient ? client : nil
         let promise = eventLoop.makePromise(of: Value?.self)
         eventLoop.execute { Waiter(for: query, of: state, promise).start(until: deadline, orEndOf: client) }
         return .later(promise.futureResult)
@@ -35,7 +37,10 @@ private final class Waiter<Value: Sendable>: @unchecked Sendable {
     private var commitWatch: Applier.Watch?
 
     init(for query: @escaping @Sendable (StateStore) throws -> Value?, of state: ReplicatedState, _ promise: EventLoopPromise<Value?>) {
-        (self.query, self.state, self.promise, eventLoop) = (query, state, promise, promise.futureResult.eventLoop)
+        self.query = query
+        self.state = state
+        self.promise = promise
+        eventLoop = promise.futureResult.eventLoop
     }
 
     func start(until deadline: NIODeadline, orEndOf client: ClientPresence?) {
@@ -67,7 +72,10 @@ private final class Waiter<Value: Sendable>: @unchecked Sendable {
         intervalTimer?.cancel()
         clientWatch?.cancel()
         if let commitWatch { state.applier.cancel(commitWatch) }
-        (timeout, intervalTimer, clientWatch, commitWatch) = (nil, nil, nil, nil)
+        timeout = nil
+        intervalTimer = nil
+        clientWatch = nil
+        commitWatch = nil
         promise.completeWith(result)
     }
 }

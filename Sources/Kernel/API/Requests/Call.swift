@@ -112,9 +112,19 @@ private final class CallStorage: @unchecked Sendable {
     }
 
     init(copying other: CallStorage) {
-        (endpoint, requestID, services, client) = (other.endpoint, other.requestID, other.services, other.client)
-        (staleRead, source, userAgent, referer) = (other.staleRead, other.source, other.userAgent, other.referer)
-        (sessionToken, principal, state, resource) = (other.sessionToken, other.principal, other.state, other.resource)
-        (body, uploadedMember) = (other.body, other.uploadedMember)
+        endpoint = other.endpoint
+        requestID = other.requestID
+        services = other.services
+        client = other.client
+        staleRead = other.staleRead
+        source = other.source
+        userAgent = other.userAgent
+        referer = other.referer
+        sessionToken = other.sessionToken
+        principal = other.principal
+        state = other.state
+        resource = other.resource
+        body = other.body
+        uploadedMember = other.uploadedMember
     }
 }

@@ -60,7 +60,8 @@ enum ErrorBody {
 
     /// Always uses status 400: clients take a 404 to mean that their resource is gone, and they retry after a 5xx.
     private static func response(to unsupported: UnsupportedCall, id: RequestID) -> HTTPResponse {
-        let (code, message) = (APIError.Code.unknownOperation, unsupported.message)
+        let code = APIError.Code.unknownOperation
+        let message = unsupported.message
         var writer = XMLWriter()
         func writeError(_ name: String, to xml: inout XMLWriter) {
             xml.element("Error") {

@@ -22,7 +22,8 @@ extension ReadOperation {
     package static var isSelfAuthorizing: Bool { true }
 
     package static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
-        let (authorizer, key) = (call.services.authorizer, key(of: input, call))
+        let authorizer = call.services.authorizer
+        let key = key(of: input, call)
         let answer = try authorizer.readWithoutWaiting(key, call, discarding: JSONWriter.wipe) { call, rights throws(APIError) in
             try read(input, call, rights)
         }

@@ -140,7 +140,8 @@ struct Router: Sendable {
 
     /// The operation that a form names.
     private func endpoint(form: RawSpan) throws(Refusal) -> Endpoint {
-        let (action, version) = (QueryForm.value(of: "Action", in: form), QueryForm.value(of: "Version", in: form))
+        let action = QueryForm.value(of: "Action", in: form)
+        let version = QueryForm.value(of: "Version", in: form)
         guard let action, let version, let endpoint = byAction[Self.key(action, version)] else {
             throw .unroutable(.unknownAction(action, version: version))
         }

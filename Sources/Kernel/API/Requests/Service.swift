@@ -38,9 +38,15 @@ package struct Service: Sendable {
         name: String, format: ServiceProtocol, operations: [any Operation.Type], writes: WriteMode, recorded: RecordedParameters, secretMembers: [String],
         components: [any Component.Type], alternateTargetPrefix: String? = nil, quotesWholeValues: Bool = false
     ) {
-        (self.name, self.format, self.operations, self.writes) = (name, format, operations, writes)
-        (self.recorded, self.secretMembers, self.components) = (recorded, secretMembers, components)
-        (self.alternateTargetPrefix, self.quotesWholeValues) = (alternateTargetPrefix, quotesWholeValues)
+        self.name = name
+        self.format = format
+        self.operations = operations
+        self.writes = writes
+        self.recorded = recorded
+        self.secretMembers = secretMembers
+        self.components = components
+        self.alternateTargetPrefix = alternateTargetPrefix
+        self.quotesWholeValues = quotesWholeValues
     }
 }
 

@@ -36,7 +36,11 @@ package final class Services: Sendable {
         for service in offered {
             for kind in service.components { precondition(state.has(kind), "\(service.name) needs \(kind), which no capability makes") }
         }
-        (self.state, self.offered, self.recorder, self.takesShortSchedules, self.clock) = (state, offered, recorder, takesShortSchedules, clock)
+        self.state = state
+        self.offered = offered
+        self.recorder = recorder
+        self.takesShortSchedules = takesShortSchedules
+        self.clock = clock
         handle = StateHandle(store: state.store, log: state.log, visibility: state.applier, clock: clock)
         recordedParameters = RecordedParameters(joining: offered.map(\.recorded))
         identities = IdentityDirectory(store: state.store, applier: state.applier, signIns: state.components(of: (any SignInRegistry).self).first)

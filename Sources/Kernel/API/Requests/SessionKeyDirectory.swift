@@ -16,7 +16,9 @@ package final class SessionKeyDirectory: Sendable {
         let appliedIndex: UInt64
 
         init(keys: SessionKeys, tokens: SessionTokens, appliedIndex: UInt64) {
-            (self.keys, self.tokens, self.appliedIndex) = (keys, tokens, appliedIndex)
+            self.keys = keys
+            self.tokens = tokens
+            self.appliedIndex = appliedIndex
         }
     }
 
@@ -46,7 +48,8 @@ package final class SessionKeyDirectory: Sendable {
         var others = keys.retired.map { retired -> SessionTokens.MasterKey in
             let second = retired.signedUntil.millisecondsSince1970 / 1_000
             var key = masterKey(retired.key)
-            (key.issuedAtMax, key.expiresAtMax) = (second, second + SessionKeys.sessionSecondsMax)
+            key.issuedAtMax = second
+            key.expiresAtMax = second + SessionKeys.sessionSecondsMax
             return key
         }
         if let next = keys.next { others.append(masterKey(next)) }

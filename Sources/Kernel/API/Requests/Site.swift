@@ -27,7 +27,8 @@ package final class SiteResponder: Responder {
 
     package init(before api: APIResponder, _ services: Services, knownHosts: @escaping @Sendable () -> [String]) {
         context = SiteContext(services: services, knownHosts: knownHosts)
-        (self.api, sites) = (api, services.state.components(of: (any Site).self))
+        self.api = api
+        sites = services.state.components(of: (any Site).self)
     }
 
     package func respond(to request: borrowing HTTPRequest, on eventLoop: any EventLoop) -> Answer {

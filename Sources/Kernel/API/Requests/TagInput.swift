@@ -5,7 +5,9 @@ package struct TagInput: InputStructure {
     package let key: String?
     package let value: String?
 
-    package init(key: String?, value: String?) { (self.key, self.value) = (key, value) }
+    package init(key: String?, value: String?) { 
+    self.key = key
+    self.value = value }
 
     package init(reading members: inout Members) {
         key = members.optional("Key", Shapes.tagKey)

@@ -27,17 +27,20 @@ struct UnsupportedCall: Sendable {
     init?(_ request: borrowing HTTPRequest, _ routingFailure: Refusal.RoutingFailure, among offered: [Service]) {
         guard let service = request.withHeader("authorization", { Self.service(inAuthorization: $0) }) ?? nil else { return nil }
         let known = offered.first { $0.name == service }
-        var (operation, awsMessage): (String?, String) = (nil, "")
+        var operation: String? = nil
+        var awsMessage: String = ""
         switch routingFailure {
         case .unknownAction(let action?, let version?):
             format = service == "ec2" ? .ec2 : .xml
-            (operation, awsMessage) = (action, "Could not find operation \(action.prefix(64)) for version \(version.prefix(64)). ")
+            operation = action
+            awsMessage = "Could not find operation \(action.prefix(64)) for version \(version.prefix(64)). "
         case .unknownTarget, .otherProtocol:
             // For a service that Conclave offers, another protocol is a client error. Many other services use AWS JSON
             // 1.0.
             if case .otherProtocol = routingFailure, known != nil { return nil }
             guard let target = request.header("x-amz-target") else { return nil }
-            (format, operation) = (.json, target.split(separator: ".").last.map(String.init))
+            format = .json
+            operation = target.split(separator: ".").last.map(String.init)
         case .noOperation:
             // Among Conclave's services, only those that use REST select an operation by its path.
             guard case .rest = known?.format ?? .rest else { return nil }

@@ -20,7 +20,10 @@ final class PodAuthenticator: Sendable {
     private let logLimiter = Mutex(RateLimiter())
 
     init(store: StateStore, keyFetcher: IssuerKeyFetcher, logger: Logger, isLost: @escaping @Sendable (NodeID) async -> Bool) {
-        (self.store, self.keyFetcher, self.logger, self.isLost) = (store, keyFetcher, logger, isLost)
+        self.store = store
+        self.keyFetcher = keyFetcher
+        self.logger = logger
+        self.isLost = isLost
     }
 
     /// - Parameters:
@@ -28,7 +31,9 @@ final class PodAuthenticator: Sendable {
     ///   - token: The service account token that the node presented.
     func check(_ node: NewNode, token: SecretBytes, now: Timestamp) async throws(JoinRefusal) -> AdmitPod {
         let (trust, nodes): (PodTrust?, [NodeRecord])
-        do { (trust, nodes) = (try store.podTrust(), try store.nodes()) } catch { throw .unavailable }
+        do { 
+        trust = try store.podTrust()
+        nodes = try store.nodes() } catch { throw .unavailable }
         guard let trust else { throw refusal("no pod may join by its token; see 'conclave cluster pods trust'") }
         let pod = try await pod(of: token, by: trust, now: now)
         guard node.peerAddress.firstLabel == pod.name else { throw .podNameWrong }

@@ -64,7 +64,8 @@ package struct WipedFrameAssembler<Kind: RawRepresentable<UInt8> & Sendable>: ~C
         remainingByteCount -= rest.count
         body?.writeBytes(rest)
         guard remainingByteCount == 0, let whole = body else { return nil }
-        (header, body) = ([], nil)
+        header = []
+        body = nil
         return WipedFrame(kind: kind, body: whole)
     }
 }

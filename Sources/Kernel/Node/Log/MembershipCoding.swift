@@ -19,7 +19,8 @@ extension Membership {
     package init?(encoded bytes: [UInt8]) {
         let membership = try? ByteReader.decode(bytes.span.bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
-            let (generation, featureLevel): (UInt64, UInt16) = (try reader.number(), try reader.number())
+            let generation: UInt64 = try reader.number()
+            let featureLevel: UInt16 = try reader.number()
             func nodes() throws(DecodingFailure) -> [NodeID] {
                 try reader.list(length: .uint16, elementBytesMin: 8) { reader throws(DecodingFailure) in NodeID(try reader.number()) }
             }

@@ -33,7 +33,9 @@ extension PeerDesk {
         guard let state = durableRekeying else { return }
         node.cutLog(through: state.logCompactionIndex)
         guard !isRenewing, let path = configuration.keyringFile else { return }
-        let (keyring, identity, identityFile) = (store.keyring, identity, identityFile)
+        let keyring = store.keyring
+        let identity = identity
+        let identityFile = identityFile
         if state.canDestroyOldKeys, keyring.terms.lowerBound < state.oldestTerm {
             changeKeys("this node has destroyed its old keys") {
                 try identity.write(to: identityFile, keyring: keyring)

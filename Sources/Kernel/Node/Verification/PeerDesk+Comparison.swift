@@ -66,7 +66,8 @@ extension PeerDesk {
 
     private func setOutvoted(_ isNow: Bool) {
         guard isNow != isOutvoted, !isBeingReplaced, integrity.damage == nil else { return }
-        (isOutvoted, store.isQuarantined) = (isNow, isNow)
+        isOutvoted = isNow
+        store.isQuarantined = isNow
         if isNow {
             logger.critical("the state of this node differs from that of the majority; it answers no clients until an operator chooses one")
         } else {

@@ -58,7 +58,8 @@ extension PeerDesk {
     /// Makes this node replace its state with that of the node that the operator has chosen.
     func replaceState(from source: NodeID) {
         guard !isBeingReplaced else { return }
-        (isBeingReplaced, store.isQuarantined) = (true, true)
+        isBeingReplaced = true
+        store.isQuarantined = true
         _ = offEventLoop { [onDamage = configuration.onDamage] in
             onDamage(StateDamage(cause: "it differs from that of node \(source), which the operator has chosen"), source)
         }

@@ -21,7 +21,9 @@ package final class RepairLinks: Sendable {
         /// - Parameter ended: Called if the node was removed from the cluster, or another process has taken its
         ///   identity.
         package init(eventLoop: any EventLoop, logger: Logger, ended: @escaping @Sendable (String) -> Void) {
-            (self.eventLoop, self.logger, self.ended) = (eventLoop, logger, ended)
+            self.eventLoop = eventLoop
+            self.logger = logger
+            self.ended = ended
         }
     }
 
@@ -38,7 +40,10 @@ package final class RepairLinks: Sendable {
     private let environment: Environment
 
     private init(_ transport: PeerTransport, _ handler: RepairHandler, statusRequest: ByteBuffer, _ environment: Environment) {
-        (self.transport, self.statusRequest, self.environment, shared) = (transport, statusRequest, environment, handler.shared)
+        self.transport = transport
+        self.statusRequest = statusRequest
+        self.environment = environment
+        shared = handler.shared
         self.handler = NIOLoopBound(handler, eventLoop: environment.eventLoop)
     }
 
@@ -124,7 +129,11 @@ private final class RepairHandler: PeerTransportHandler {
     private let damage: String
 
     init(_ configuration: ClusterMember.Configuration, nodes: [NodeRecord], term: Term, damage: String, _ environment: RepairLinks.Environment) {
-        (self.configuration, self.nodes, self.term, self.damage, self.environment) = (configuration, nodes, term, damage, environment)
+        self.configuration = configuration
+        self.nodes = nodes
+        self.term = term
+        self.damage = damage
+        self.environment = environment
         let peers = nodes.filter { $0.state == .active && $0.id != configuration.node.id }
         addresses = Dictionary(uniqueKeysWithValues: peers.map { ($0.id, $0.peerAddress) })
     }

@@ -20,7 +20,9 @@ package final class StateRepair {
         /// Whether a peer created an image that went unused, so that the next attempt should wait longer.
         package let needsBackoff: Bool
 
-        package init(reason: String, needsBackoff: Bool = false) { (self.reason, self.needsBackoff) = (reason, needsBackoff) }
+        package init(reason: String, needsBackoff: Bool = false) { 
+        self.reason = reason
+        self.needsBackoff = needsBackoff }
     }
 
     package let links: RepairLinks

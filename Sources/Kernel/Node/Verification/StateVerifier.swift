@@ -40,7 +40,9 @@ final class StateVerifier: Sendable {
 
     /// - Parameter onDamage: Called at most once, with the state quarantined.
     init(store: StateStore, interval: Duration, logger: Logger, onDamage: @escaping @Sendable (StateDamage) -> Void) {
-        (self.store, self.logger, self.onDamage) = (store, logger, onDamage)
+        self.store = store
+        self.logger = logger
+        self.onDamage = onDamage
         store.onSuspectedDamage { [self] in
             if !isSuspected.exchange(true, ordering: .relaxed) || store.environment.hasSeenDamage { requests.nudge() }
         }
@@ -80,7 +82,8 @@ final class StateVerifier: Sendable {
     }
 
     private func run(every interval: Duration) {
-        var (due, suspicionDue) = (ContinuousClock.now + interval, ContinuousClock.now)
+        var due = ContinuousClock.now + interval
+        var suspicionDue = ContinuousClock.now
         while true {
             let wake = isSuspected.load(ordering: .relaxed) ? min(due, suspicionDue) : due
             let (waiting, isEnded) = requests.takeAll(waiting: max(0, Int((wake - .now) / .milliseconds(1)) + 1))
@@ -102,7 +105,8 @@ final class StateVerifier: Sendable {
     ///   reveal.
     private func verifyOnce(isThrottled: Bool, decodesRows: Bool = false) {
         if case .damaged = lastResult { return }
-        let (start, hadSeenDamage) = (ContinuousClock.now, store.environment.hasSeenDamage)
+        let start = ContinuousClock.now
+        let hadSeenDamage = store.environment.hasSeenDamage
         let sizeMax = isThrottled ? fileByteCount + Self.growthByteCountMax : 0
         var unpacedByteCount = 0
         do {

@@ -21,7 +21,9 @@ package struct AdminHandler: Sendable {
         package var stream: (@Sendable (AdminStream) throws -> Void)?
 
         package init(error: String? = nil, body: SecretBytes? = nil, stream: (@Sendable (AdminStream) throws -> Void)? = nil) {
-            (self.error, self.body, self.stream) = (error, body ?? SecretBytes(count: 0) { _ in }, stream)
+            self.error = error
+            self.body = body ?? SecretBytes(count: 0) { _ in }
+            self.stream = stream
         }
     }
 
@@ -30,7 +32,9 @@ package struct AdminHandler: Sendable {
     private let node: NodeContext
     private let capabilities: [any Capability]
 
-    package init(_ node: NodeContext, capabilities: [any Capability]) { (self.node, self.capabilities) = (node, capabilities) }
+    package init(_ node: NodeContext, capabilities: [any Capability]) { 
+    self.node = node
+    self.capabilities = capabilities }
 
     /// Handles a request, and returns once it is audited. An unwritable trail does not block the request, since the
     /// operator may be trying to fix it.

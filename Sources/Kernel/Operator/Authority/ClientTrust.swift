@@ -17,7 +17,9 @@ package final class ClientTrust: Sendable {
         let reissue: @Sendable (ClusterRecord) throws -> Void
 
         package init(server: HTTPServer, certificate: ServedCertificate?, reissue: @escaping @Sendable (ClusterRecord) throws -> Void) {
-            (self.server, self.certificate, self.reissue) = (server, certificate, reissue)
+            self.server = server
+            self.certificate = certificate
+            self.reissue = reissue
         }
     }
 

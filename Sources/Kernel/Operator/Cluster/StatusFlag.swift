@@ -8,6 +8,8 @@ package struct StatusFlag: Sendable {
     let isSet: @Sendable (NodeContext) throws -> Bool
 
     package init(_ name: String, notice: String, isSet: @escaping @Sendable (NodeContext) throws -> Bool) {
-        (self.name, self.notice, self.isSet) = (name, notice, isSet)
+        self.name = name
+        self.notice = notice
+        self.isSet = isSet
     }
 }

@@ -13,7 +13,9 @@ struct ClusterFindings {
     private let expectedIndex: UInt64
 
     /// - Parameter expectedIndex: A node that has not applied this log entry counts as lagging.
-    init(_ status: ClusterStatus, expectedIndex: UInt64 = 0) { (self.status, self.expectedIndex) = (status, expectedIndex) }
+    init(_ status: ClusterStatus, expectedIndex: UInt64 = 0) { 
+    self.status = status
+    self.expectedIndex = expectedIndex }
 
     var all: [Finding] { immediateFindings + status.nodes.flatMap(findings) + [clockFinding, keyRotationFinding, authorityRotationFinding].compactMap { $0 } }
 

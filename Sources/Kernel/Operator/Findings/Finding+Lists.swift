@@ -114,6 +114,7 @@ extension Finding: Codable {
         self.init(
             members.code, members.severity, subject: members.subject, owner: owner ?? .cluster, text: members.text, advice: members.advice,
             since: try members.since.map(time), expires: expires)
-        (count, isRest) = (members.count ?? 1, members.count != nil)
+        count = members.count ?? 1
+        isRest = members.count != nil
     }
 }

@@ -46,9 +46,11 @@ extension ServedCertificate {
     /// Warns during the last 14 days of validity, or during the last quarter if that is shorter.
     func findings(of node: UInt64, at now: Timestamp) -> [Finding] {
         guard let (notBefore, notAfter) = validity else { return [] }
-        let (seconds, warnedFrom) = (now.millisecondsSince1970 / 1_000, notAfter - min(Self.warningSecondsMax, (notAfter - notBefore) / 4))
+        let seconds = now.millisecondsSince1970 / 1_000
+        let warnedFrom = notAfter - min(Self.warningSecondsMax, (notAfter - notBefore) / 4)
         guard seconds >= warnedFrom else { return [] }
-        let (hasEnded, end) = (seconds > notAfter, UTCTime(millisecondsSince1970: notAfter * 1_000).text)
+        let hasEnded = seconds > notAfter
+        let end = UTCTime(millisecondsSince1970: notAfter * 1_000).text
         return [
             Finding(
                 "api-certificate-expiring", hasEnded ? .critical : .warning, subject: "node \(node)",

@@ -69,8 +69,16 @@ package struct Finding: Hashable, Sendable {
         _ code: String, _ severity: Severity, subject: String = "cluster", owner: Owner = .cluster, text: String, advice: String,
         since: Timestamp? = nil, expires: Timestamp? = nil, grace: Swift.Duration = .zero, isConfidential: Bool = false
     ) {
-        (self.code, self.severity, self.subject, self.owner, self.text, self.advice) = (code, severity, subject, owner, text, advice)
-        (self.since, self.expires, self.grace, self.isConfidential) = (since, expires, grace, isConfidential)
+        self.code = code
+        self.severity = severity
+        self.subject = subject
+        self.owner = owner
+        self.text = text
+        self.advice = advice
+        self.since = since
+        self.expires = expires
+        self.grace = grace
+        self.isConfidential = isConfidential
     }
 
     /// Maximum findings listed per code and account. The node replaces the others with an overflow finding that counts

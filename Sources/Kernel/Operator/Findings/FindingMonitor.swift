@@ -47,7 +47,8 @@ package final class FindingMonitor: Sendable {
 
     /// Starts the thread.
     package convenience init(_ node: NodeContext, capabilities: [any Capability], certificate: ServedCertificate) {
-        let (member, commitHistory) = (node.member, CommitHistory())
+        let member = node.member
+        let commitHistory = CommitHistory()
         let probe = NodeProbe(
             id: member.node.id.raw, now: { member.node.clock.now }, isServing: { (try? node.services()) != nil },
             isDiskHanging: { member.isDiskHanging }, isDiskSlow: { member.isDiskSlow })
@@ -63,7 +64,10 @@ package final class FindingMonitor: Sendable {
 
     /// - Parameter checkTimeout: How long a check may run, or keep failing, before that becomes a finding.
     init(_ node: NodeProbe, checks: [Check], registry: FindingRegistry, checkTimeout: Swift.Duration) {
-        (self.node, self.checks, self.registry, self.checkTimeout) = (node, checks, registry, checkTimeout)
+        self.node = node
+        self.checks = checks
+        self.registry = registry
+        self.checkTimeout = checkTimeout
         let worker = WorkerThread("findings") { [self] in
             while !timer.takeAll(waiting: Self.intervalMilliseconds).isClosed { beginRound() }
         }
@@ -129,7 +133,8 @@ package final class FindingMonitor: Sendable {
 
     /// Derives a check's name from the capability's type, such as `Backups` from `BackupsCapability<Conclave>`.
     private static func name(of capability: any Capability) -> String {
-        let (name, suffix) = ("\(type(of: capability))".prefix { $0 != "<" }, "Capability")
+        let name = "\(type(of: capability))".prefix { $0 != "<" }
+        let suffix = "Capability"
         return String(name.hasSuffix(suffix) ? name.dropLast(suffix.count) : name)
     }
 }

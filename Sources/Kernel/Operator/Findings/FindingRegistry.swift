@@ -55,7 +55,9 @@ package final class FindingRegistry: Sendable {
             metadata["count"] = "\(change.kind == .ends ? 0 : finding.count)"
         } else {
             metadata["subject"] = "\(finding.subject)"
-            if change.kind == .begins { (metadata["text"], metadata["advice"]) = ("\(finding.text)", "\(finding.advice)") }
+            if change.kind == .begins { 
+            metadata["text"] = "\(finding.text)"
+            metadata["advice"] = "\(finding.advice)" }
         }
         let level: Logger.Level =
             switch finding.severity {

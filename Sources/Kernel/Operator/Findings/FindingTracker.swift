@@ -37,7 +37,8 @@ struct FindingTracker: Sendable {
     /// - Parameter instant: Monotonic time for grace periods, so that changes of the wall clock do not affect them.
     /// - Parameter time: Becomes `since` of a new finding that has none.
     mutating func update(_ found: [Finding], at instant: ContinuousClock.Instant, time: Timestamp) -> [Change] {
-        let (found, before) = (found.merged.truncated, shown)
+        let found = found.merged.truncated
+        let before = shown
         let now = ObservationTime(instant: instant, time: time)
         firstSeen = Dictionary(found.map { ($0.identity, firstSeen[$0.identity] ?? now) }) { first, _ in first }
         shown = found.filter { instant - (firstSeen[$0.identity] ?? now).instant >= min($0.grace, graceMax ?? $0.grace) }.map { finding in

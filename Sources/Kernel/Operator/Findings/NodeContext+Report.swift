@@ -48,7 +48,8 @@ extension NodeContext {
             return (nil, findings.shown, [.checkFailed("Nodes", on: own, reason: "its links to the other nodes do not respond")])
         }
         var view = seen
-        var (shown, unshown): ([Finding], [Finding]) = (findings.shown, [])
+        var shown: [Finding] = findings.shown
+        var unshown: [Finding] = []
         if let answers {
             view.others.removeAll { answers[$0.id] == nil }
             for (id, answer) in answers.sorted(by: { $0.key < $1.key }) {

@@ -17,10 +17,13 @@ package struct StatusReport: Codable, Sendable {
         let verification: ClusterVerification?
 
         init(_ status: ClusterStatus) {
-            (id, region, node) = (status.clusterID, status.region, status.node)
+            id = status.clusterID
+            region = status.region
+            node = status.node
             // This node may be cut off from a leader that the others follow.
             leader = status.leader ?? status.nodes.compactMap(\.leader).first
-            (nodes, nodesAnswering) = (status.nodes.count, status.nodes.count(where: \.isAnswering))
+            nodes = status.nodes.count
+            nodesAnswering = status.nodes.count(where: \.isAnswering)
             verification = ClusterVerification(status.nodes)
         }
     }
@@ -32,7 +35,9 @@ package struct StatusReport: Codable, Sendable {
     /// Tells the caller that some data is hidden.
     package var notice: String?
 
-    package init(cluster: Summary? = nil, findings: [Finding]) { (self.cluster, self.findings) = (cluster, findings.merged) }
+    package init(cluster: Summary? = nil, findings: [Finding]) { 
+    self.cluster = cluster
+    self.findings = findings.merged }
 
     /// Builds a report from the status of a node whose older release does not produce findings.
     init(ofOlderNode status: ClusterStatus, at now: Timestamp) {

@@ -24,7 +24,8 @@ package struct KeysReport: Codable, Sendable {
         let progress = try state.sweep.map(store.progress)
         term = store.keyring.currentTerm
         phase = "\(state.phase)"
-        (rowsDone, rowsTotal) = (progress?.done, progress?.total)
+        rowsDone = progress?.done
+        rowsTotal = progress?.total
         waitingFor = try member.registry().map { member.nodesPendingRekey(in: state, of: $0, by: view.all).map(\.raw) } ?? []
         obstacle = state.obstacle
         rotatedAt = state.finishedAt.map { $0.millisecondsSince1970 / 1_000 }

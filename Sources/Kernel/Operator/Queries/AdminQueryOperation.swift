@@ -59,7 +59,9 @@ private enum AdminQueryOperation<Query: AdminQuery>: Operation {
     }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<[UInt8]> {
-        let (context, tokens, scope) = (call.services.state.component(AdminQueryContext.self), call.services.pageTokens, call.pageScope([input.json()]))
+        let context = call.services.state.component(AdminQueryContext.self)
+        let tokens = call.services.pageTokens
+        let scope = call.pageScope([input.json()])
         let cursor = try input.token.map { token throws(APIError) in try tokens.hiddenCursor(in: token, scope, now: call.now) }
         let query = try decodeQuery(in: input.json(cursor: cursor), with: [])
         return try call.read { try $0.clusterAccount() }.flatMap { clusterAccount in

@@ -78,7 +78,8 @@ package struct Viewer: Sendable {
     private static func decide(_ permission: (action: String, resource: Resource), _ call: Call) throws(APIError) -> Reply<Bool> {
         var call = call
         // Disables auditing here, so that the call's record does not name resources that its answer omits.
-        (call.state.audit, call.resource) = (nil, permission.resource)
+        call.state.audit = nil
+        call.resource = permission.resource
         return try call.services.authorizer.read(permission.action, call) { _ in .now(true) }
     }
 }

@@ -111,7 +111,8 @@ extension ClusterVerify.Report.Node {
             self.init(id: id, result: .passed)
             guard let integrity else { return }
             if !integrity.differsFrom.isEmpty {
-                (comparison, differsFrom) = (.differs, integrity.differsFrom)
+                comparison = .differs
+                differsFrom = integrity.differsFrom
             } else if passed.count > 1, passed.allSatisfy({ $0 == id || integrity.equalTo.contains($0) }), integrity.equalIndex ?? 0 >= index {
                 comparison = .equal
             }

@@ -42,7 +42,9 @@ package struct DamageRecord: Codable, Equatable, Sendable {
 
     /// - Parameter previous: The record that this one replaces.
     package init(_ damage: StateDamage, chosenSource: UInt64? = nil, after previous: DamageRecord?, at now: Timestamp) {
-        (foundAt, cause, self.chosenSource) = (now.millisecondsSince1970, damage.cause, chosenSource)
+        foundAt = now.millisecondsSince1970
+        cause = damage.cause
+        self.chosenSource = chosenSource
         isRecurring = previous?.repair.map { abs(foundAt - $0.at) < Self.recurrenceMilliseconds } ?? previous?.isRecurring ?? false
     }
 

@@ -37,7 +37,8 @@ extension NodeContext {
 
     /// Returns the findings about this node's state file that other nodes cannot detect.
     func stateFindings() async throws -> [Finding] {
-        let (node, now) = (member.node.id.raw, member.node.clock.now)
+        let node = member.node.id.raw
+        let now = member.node.clock.now
         return try await runBlocking { [self] in
             [repairFinding(of: node, at: now), try deletionFinding(of: node), try compactionAdvice(for: node)].compactMap { $0 }
         }

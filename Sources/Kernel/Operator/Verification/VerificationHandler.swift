@@ -65,7 +65,8 @@ struct VerificationHandler: Sendable {
             throw CommandFailure(description: "the node is compacting its state already; wait until it has finished")
         }
         defer { node.isCompacting.store(false, ordering: .releasing) }
-        let (environment, reserve) = (node.store.environment, node.member.node.reserveFreeByteCount)
+        let environment = node.store.environment
+        let reserve = node.member.node.reserveFreeByteCount
         let before = try environment.statistics()
         let needed = before.usedBytes - before.freeBytes + reserve
         if let free = DiskSpace(path: environment.path, reserveByteCount: 0).freeByteCount, free < needed {

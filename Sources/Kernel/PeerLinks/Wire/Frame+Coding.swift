@@ -132,7 +132,8 @@ extension ByteReader {
 
     private mutating func hello() throws(DecodingFailure) -> Hello {
         try expect(WireFormat.magic)
-        let (lowest, highest): (UInt16, UInt16) = (try number(), try number())
+        let lowest: UInt16 = try number()
+        let highest: UInt16 = try number()
         guard lowest <= highest else { throw .unknownValue }
         let cluster = try text(length: .uint16, max: WireFormat.textBytesMax)
         let node = try node()

@@ -30,7 +30,11 @@ package struct AnchorTrail: Equatable, Sendable {
     let cleared: [PendingAuditRecords.Key]
 
     package init(of node: NodeID, from previous: ChainHead, to head: ChainHead, loss: ClosedRange<UInt64>?, cleared: [PendingAuditRecords.Key]) {
-        (self.node, self.previous, self.head, self.loss, self.cleared) = (node, previous, head, loss, cleared.filter { !$0.isCallKey } + cleared.filter(\.isCallKey))
+        self.node = node
+        self.previous = previous
+        self.head = head
+        self.loss = loss
+        self.cleared = cleared.filter { !$0.isCallKey } + cleared.filter(\.isCallKey)
     }
 
     /// If true, the command needs ``FeatureLevel/v0_8``, and is encoded with its own tag and a second list.
@@ -82,7 +86,9 @@ extension AnchorTrail: StateCommand {
 
     package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
         let isTagWithCalls = tag == Self.tagWithCalls
-        (node, previous, head) = (NodeID(try reader.number()), try ChainHead(from: &reader), try ChainHead(from: &reader))
+        node = NodeID(try reader.number())
+        previous = try ChainHead(from: &reader)
+        head = try ChainHead(from: &reader)
         loss = try reader.optional { reader throws(DecodingFailure) in try reader.range() }
         let entryKeys = try reader.pendingRecordKeys(ofCalls: false)
         cleared = isTagWithCalls ? entryKeys + (try reader.pendingRecordKeys(ofCalls: true)) : entryKeys
@@ -109,7 +115,8 @@ extension ByteWriter {
 
 extension ByteReader {
     fileprivate mutating func range() throws(DecodingFailure) -> ClosedRange<UInt64> {
-        let (first, last) = (try number(UInt64.self), try number(UInt64.self))
+        let first = try number(UInt64.self)
+        let last = try number(UInt64.self)
         guard first <= last else { throw .unknownValue }
         return first...last
     }

@@ -22,7 +22,9 @@ package struct SwitchAudit: Equatable, Sendable {
     /// The operator, to be named in the audit records of all nodes; nil when the cluster is created.
     let author: String?
 
-    package init(isOn: Bool, by author: String?) { (self.isOn, self.author) = (isOn, author) }
+    package init(isOn: Bool, by author: String?) { 
+    self.isOn = isOn
+    self.author = author }
 }
 
 extension AuditSwitch {

@@ -13,7 +13,10 @@ package final class Origin: Equatable, Sendable {
     let recordCount: UInt64
     package let call: AuditRecord?
 
-    package init(node: NodeID, recordCount: UInt64, call: AuditRecord?) { (self.node, self.recordCount, self.call) = (node, recordCount, call) }
+    package init(node: NodeID, recordCount: UInt64, call: AuditRecord?) { 
+    self.node = node
+    self.recordCount = recordCount
+    self.call = call }
 
     /// The node and the record count are placeholders; the log that accepts the proposal fills them in.
     package convenience init(_ call: AuditRecordBuilder) {
@@ -57,8 +60,12 @@ package struct PendingAuditRecords: Sendable {
         let node: NodeID
         let subject: Subject
 
-        init(node: NodeID, index: UInt64) { (self.node, subject) = (node, .entry(index)) }
-        package init(node: NodeID, request: AuditID) { (self.node, subject) = (node, .call(request)) }
+        init(node: NodeID, index: UInt64) { 
+        self.node = node
+        subject = .entry(index) }
+        package init(node: NodeID, request: AuditID) { 
+        self.node = node
+        subject = .call(request) }
 
         package var isCallKey: Bool { if case .call = subject { true } else { false } }
 

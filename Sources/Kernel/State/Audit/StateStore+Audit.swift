@@ -16,7 +16,8 @@ extension StateStore {
     /// Returns the first `limit` pending records in key order. Among those keyed by log index, these are the oldest.
     package func pendingAuditRecords(of node: NodeID, limit: Int) throws -> [PendingAuditRecords] {
         try environment.read { txn in
-            var (records, row) = ([PendingAuditRecords](), [UInt8]())
+            var records = [PendingAuditRecords]()
+            var row = [UInt8]()
             try tables.audit.raw.forEach(prefix: PendingAuditRecords.Key.prefix(node).span.bytes, in: txn) { key, sealed in
                 guard records.count < limit else { return .stop }
                 try keyring.openRecord(sealed, table: tables.audit.name, key: key, into: &row)

@@ -35,7 +35,8 @@ extension Transition {
     private mutating func remove(pendingKey: PendingAuditRecords.Key, in txn: inout WriteTransaction) throws {
         let key = pendingKey.bytes
         // A call with several mutations may have both a deferred and a stored row.
-        let (wasDeferred, wasStored) = (deferred.pending.removeValue(forKey: pendingKey) != nil, try tables.audit.raw.delete(key.span.bytes, in: &txn))
+        let wasDeferred = deferred.pending.removeValue(forKey: pendingKey) != nil
+        let wasStored = try tables.audit.raw.delete(key.span.bytes, in: &txn)
         if wasDeferred || wasStored { recordChange(.delete, tables.audit, key.span.bytes, RawSpan()) }
     }
 

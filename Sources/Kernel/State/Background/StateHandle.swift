@@ -30,7 +30,8 @@ package struct StateHandle: Sendable {
     /// - Parameter log: A log that refuses proposals once that leadership is over.
     package func forLeadership(on log: any ReplicatedLog, sleep: @escaping Sleep) -> StateHandle {
         var handle = self
-        (handle.log, handle.sleeper) = (log, sleep)
+        handle.log = log
+        handle.sleeper = sleep
         return handle
     }
 

@@ -25,7 +25,9 @@ final class CatchUpCache: Sendable {
 
         /// Keeps only the oldest rows if they would exceed half of the cache's size.
         init(_ sorted: [(index: UInt64, key: [UInt8])], in logRange: ClosedRange<UInt64>) {
-            var (places, keys, end): ([(index: UInt64, keyEnd: Int)], [UInt8], UInt64) = ([], [], logRange.upperBound)
+            var places: [(index: UInt64, keyEnd: Int)] = []
+            var keys: [UInt8] = []
+            var end: UInt64 = logRange.upperBound
             for row in sorted {
                 if let last = places.last, last.index < row.index, 16 * places.count + keys.count > CatchUpCache.byteCountMax / 2 {
                     end = last.index
@@ -34,14 +36,17 @@ final class CatchUpCache: Sendable {
                 keys += row.key
                 places.append((row.index, keys.count))
             }
-            (self.logRange, self.locators, self.keys) = (logRange.lowerBound...end, places, keys)
+            self.logRange = logRange.lowerBound...end
+            self.locators = places
+            self.keys = keys
         }
 
         fileprivate var byteCount: Int { 16 * locators.capacity + keys.capacity }
 
         /// Returns at most `limit` rows, plus any further rows that the last included log entry changed.
         func rows(in range: ClosedRange<UInt64>, limit: Int) -> [(index: UInt64, key: [UInt8])] {
-            var (low, high) = (0, locators.count)
+            var low = 0
+            var high = locators.count
             while low < high {
                 let middle = (low + high) / 2
                 if locators[middle].index < range.lowerBound { low = middle + 1 } else { high = middle }

@@ -68,7 +68,9 @@ extension StateStore {
         _: Removed.Type, of account: AccountID, after position: UInt64 = 0, in txn: borrowing some Transaction & ~Copyable,
         _ visit: (_ key: RawSpan, Removed) throws -> Step
     ) throws {
-        let (table, prefix, start) = (tables[Removed.removals], RemovalsHeader.key(account), RemovalsHeader.key(account, index: position, number: .max))
+        let table = tables[Removed.removals]
+        let prefix = RemovalsHeader.key(account)
+        let start = RemovalsHeader.key(account, index: position, number: .max)
         try table.raw.forEach(prefix: prefix.span.bytes, from: .after(start), in: txn) { key, sealed in
             let row = try keyring.openRecord(sealed, table: table.name, key: key)
             return try visit(key, try decode(table) { try Removed(decodingRemoved: row.span.bytes) })
@@ -79,7 +81,8 @@ extension StateStore {
     package func expiredRemovals<Removed: ChangedResource>(of kind: Removed.Type, by time: Timestamp, limit: Int) throws -> [Removed] {
         let table = tables[Removed.removals]
         return try environment.read { txn in
-            var (expired, start) = ([Removed](), Start<[UInt8]>.edge)
+            var expired = [Removed]()
+            var start = Start<[UInt8]>.edge
             while expired.count < limit {
                 var next: AccountID?
                 try table.raw.forEach(from: start, in: txn) { key, _ in
@@ -106,7 +109,8 @@ extension ChangedResource {
 extension Transition {
     /// Records that this transition removes a resource, and notifies its watchers.
     package mutating func recordRemoval<Removed: ChangedResource>(removed: Removed, number: UInt64, in txn: inout WriteTransaction) throws {
-        let (table, account) = (tables[Removed.removals], removed.resource.account)
+        let table = tables[Removed.removals]
+        let account = removed.resource.account
         var removals = try store.removals(of: account, in: table, txn)
         if removals.count >= RemovalsHeader.countMax { try prune(Removed.self, from: &removals, of: account, limit: 1, in: &txn) { _ in true } }
         let key = RemovalsHeader.key(account, index: index, number: number)
@@ -118,7 +122,9 @@ extension Transition {
 
     /// Prunes the expired removal records of the mutation's account.
     package mutating func pruneExpiredRemovals<Removed: ChangedResource>(of kind: Removed.Type, in txn: inout WriteTransaction) throws {
-        let (table, account, now) = (tables[Removed.removals], mutation.account, mutation.at)
+        let table = tables[Removed.removals]
+        let account = mutation.account
+        let now = mutation.at
         let known = try store.removals(of: account, in: table, txn)
         var removals = known
         try prune(kind, from: &removals, of: account, limit: RemovalsHeader.prunedPerEntryMax, in: &txn) { $0.isExpired(at: now) }
@@ -137,7 +143,8 @@ extension Transition {
         }
         for (key, index) in due {
             try delete(tables[Removed.removals], key: key.span.bytes, in: &txn)
-            (removals.count, removals.prunedThrough) = (removals.count - 1, index)
+            removals.count -= 1
+            removals.prunedThrough = index
         }
     }
 

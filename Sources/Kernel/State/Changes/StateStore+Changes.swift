@@ -114,7 +114,8 @@ private struct ChangeSearch<Watched: WatchedResources> {
 
     /// - Parameter keyPrefixes: The key prefixes that correspond to the filter's name prefixes.
     mutating func findRows(_ filter: ResourceFilter, under keyPrefixes: Set<[UInt8]>, in txn: borrowing ReadTransaction) throws {
-        let (table, byPrefix) = (store.tables[Watched.table].raw, ResourceFilter(names: [], prefixes: filter.prefixes))
+        let table = store.tables[Watched.table].raw
+        let byPrefix = ResourceFilter(names: [], prefixes: filter.prefixes)
         for resource in filter.names where !byPrefix.matches(resource) {
             guard let key = Watched.key(of: resource) else { continue }
             if let sealed = try table.get(key.span.bytes, in: txn) { try visitRow(at: key.span.bytes, sealed) }

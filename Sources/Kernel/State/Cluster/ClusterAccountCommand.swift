@@ -34,7 +34,8 @@ extension ClusterAccountCommand: StateCommand {
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
 
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
-        let (table, key) = (transition.tables.cluster, StateKeys.clusterAccount)
+        let table = transition.tables.cluster
+        let key = StateKeys.clusterAccount
         guard let account else {
             try transition.delete(table, key: key.span.bytes, in: &txn)
             return .done

@@ -8,7 +8,10 @@ package struct PairedCluster: Equatable, Sendable {
     /// Whether the operator has paused deliveries to that cluster.
     package let isPaused: Bool
 
-    package init(name: String, clusterID: String, isPaused: Bool) { (self.name, self.clusterID, self.isPaused) = (name, clusterID, isPaused) }
+    package init(name: String, clusterID: String, isPaused: Bool) { 
+    self.name = name
+    self.clusterID = clusterID
+    self.isPaused = isPaused }
 }
 
 /// The observer that keeps the records of paired clusters. A schema without this observer has no paired clusters.

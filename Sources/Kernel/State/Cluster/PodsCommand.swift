@@ -111,7 +111,8 @@ extension ByteReader {
             let trust = try field(max: StateLimits.podTrustBytesMax)
             return .trust(try PodTrust(decoding: trust.span.bytes))
         case .admit:
-            let (node, trust) = (try newNode(), try digest())
+            let node = try newNode()
+            let trust = try digest()
             return .admit(AdmitPod(node: node, trust: trust, lost: try optional { reader throws(DecodingFailure) in NodeID(try reader.number()) }))
         }
     }

@@ -38,7 +38,8 @@ extension Transition {
         switch rotation.phase {
         case .trusting(let next, let key):
             record.rotation = AuthorityRotation(phase: .switching(formerPEM: record.authorityPEM), since: index, confirmedBy: rotation.confirmedBy)
-            (record.authorityPEM, record.sealedAuthorityKey) = (next, key)
+            record.authorityPEM = next
+            record.sealedAuthorityKey = key
             // Unused tokens pin the old CA, and an old snapshot contains enough to use such a token or to deceive its
             // holder.
             try revokeUnusedTokens(in: &txn)

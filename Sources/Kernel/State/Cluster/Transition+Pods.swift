@@ -24,7 +24,8 @@ extension Transition {
 
     private mutating func admitPod(_ command: AdmitPod, in txn: inout WriteTransaction) throws -> Outcome {
         guard try store.podTrust(in: txn)?.digest == command.trust else { throw StoreFailure.cluster(.podNotTrusted) }
-        let (pod, nodes) = (command.node, try store.nodes(in: txn))
+        let pod = command.node
+        let nodes = try store.nodes(in: txn)
         let sameNameNodes = nodes.filter { $0.state == .active && $0.peerAddress.firstLabel == pod.peerAddress.firstLabel }
         // A known key means a retry after a lost response. Kubernetes may have recreated the pod since, with the same
         // volume.

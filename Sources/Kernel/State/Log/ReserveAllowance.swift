@@ -19,7 +19,8 @@ package struct ReserveAllowance: Sendable {
     package mutating func take(entryByteCount: Int, for kind: Revocation, of account: AccountID) -> Bool {
         guard kind != .pairedLink else { return true }
         let cost = entryByteCount + Self.overheadByteCount
-        let (total, own) = ((used[kind] ?? 0) + cost, (usedByAccount[kind]?[account] ?? 0) + cost)
+        let total = (used[kind] ?? 0) + cost
+        let own = (usedByAccount[kind]?[account] ?? 0) + cost
         guard total <= Self.byteCountMax, own <= Self.accountByteCountMax else { return false }
         used[kind] = total
         usedByAccount[kind, default: [:]][account] = own

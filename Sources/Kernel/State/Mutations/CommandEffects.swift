@@ -57,5 +57,7 @@ package struct ResourceKey: Hashable, Sendable {
     package let account: AccountID
     package let name: String
 
-    package init(account: AccountID, name: String) { (self.account, self.name) = (account, name) }
+    package init(account: AccountID, name: String) { 
+    self.account = account
+    self.name = name }
 }

@@ -84,7 +84,9 @@ package struct Rekeying: Equatable, Sendable {
         return true
     }
 
-    private mutating func enter(_ next: Phase, at index: UInt64) { (phase, since) = (next, index) }
+    private mutating func enter(_ next: Phase, at index: UInt64) { 
+    phase = next
+    since = index }
 }
 
 /// Advances ``Rekeying``. A command that no longer matches the state is refused with ``StoreFailure/expired``.

@@ -53,7 +53,9 @@ package struct SessionKeys: Equatable, Sendable {
         guard let request, term > request.afterTerm else { return }
         let key = Key(number: current.number + 1, seed: seed)
         self.request = nil
-        if request.endsSessions { (current, retired) = (key, []) } else { next = key }
+        if request.endsSessions { 
+        current = key
+        retired = [] } else { next = key }
     }
 
     /// Starts signing with ``next``. Called once every node knows it.
@@ -61,7 +63,8 @@ package struct SessionKeys: Equatable, Sendable {
         guard let key = next else { return }
         retired.removeAll { $0.signedUntil.adding(milliseconds: Self.sessionSecondsMax * 1_000) < now }
         retired.append(RetiredKey(key: current, signedUntil: now.adding(milliseconds: Self.slackMilliseconds)))
-        (current, next) = (key, nil)
+        current = key
+        next = nil
     }
 }
 

@@ -16,7 +16,8 @@ extension StateStore {
     /// Returns the number of rows before the cursor, and the total number of rows.
     package func progress(at cursor: SweepCursor) throws -> (done: Int, total: Int) {
         try environment.read { txn in
-            var (done, total) = (0, 0)
+            var done = 0
+            var total = 0
             for (table, rule) in schema.sweeps where rule.countsAsProgress {
                 let count = try tables[table].raw.count(in: txn)
                 total += count

@@ -14,7 +14,8 @@ extension Transition {
             return (start.nextTable(in: store.schema, at: mutation.level), nil)
         }
         let table = tables[description]
-        var (cursor, cost) = (start, 0)
+        var cursor = start
+        var cost = 0
         var next = Start<[UInt8]>.edge
         if !start.key.isEmpty { next = .at(start.key) }
         while let row = try firstRow(of: table, from: next, in: txn) {
@@ -54,7 +55,10 @@ extension Transition {
     package mutating func reseal(
         _ row: SweptRow, in txn: inout WriteTransaction, renewingKeys renew: ([UInt8], Transition) throws -> [UInt8] = { plaintext, _ in plaintext }
     ) throws -> (plaintext: [UInt8], effort: Int) {
-        let (table, key, bytes, keyring) = (row.table, row.key, row.bytes, store.keyring)
+        let table = row.table
+        let key = row.key
+        let bytes = row.bytes
+        let keyring = store.keyring
         let plaintext = try keyring.openRecord(bytes.span.bytes, table: table.name, key: key.span.bytes)
         let renewed = try renew(plaintext, self)
         // Uses a new revision, so that nodes reload what they have cached.

@@ -31,7 +31,8 @@ struct GapTracker {
 
     mutating func keep(_ key: [UInt8]) {
         if isInGap { gaps.append(LostRows.Gap(after: lastKey, before: key)) }
-        (lastKey, isInGap) = (key, false)
+        lastKey = key
+        isInGap = false
         keptCount += 1
     }
 

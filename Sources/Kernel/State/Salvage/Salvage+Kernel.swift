@@ -17,7 +17,8 @@ extension Salvage {
             // terms.
             guard try !tables.cluster.raw.contains(StateKeys.rekeying.span.bytes, in: txn), store.keyring.terms.upperBound > 1 else { return }
             var rekeying = Rekeying()
-            (rekeying.oldestTerm, rekeying.newestTerm) = (store.keyring.terms.lowerBound, store.keyring.terms.upperBound)
+            rekeying.oldestTerm = store.keyring.terms.lowerBound
+            rekeying.newestTerm = store.keyring.terms.upperBound
             var row: [UInt8] = []
             rekeying.encode(to: &row)
             try seal(row, in: tables.cluster, key: StateKeys.rekeying.array, &txn)

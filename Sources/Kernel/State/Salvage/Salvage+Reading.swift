@@ -25,7 +25,9 @@ extension Salvage {
             let isIntact = try reader.salvageRows(of: table.name, skip: {}) { _, _ in }
             // The checksum mirror lists exactly the rows that should exist, even where a stale page has reappeared.
             var expected = isIntact == false ? try reader.mirror(of: table.name) : nil
-            var (tracker, failures, hasUnreadRows) = (GapTracker(), 0, false)
+            var tracker = GapTracker()
+            var failures = 0
+            var hasUnreadRows = false
             _ = try reader.salvageRows(of: table.name, skip: { tracker.skip() }) { key, value in
                 guard let row = authenticated(key, value, of: table, failures: &failures),
                     expected == nil || expected?[row.key] == FileReader.checksum(key: row.key.span.bytes, value: row.value.span.bytes)
@@ -59,11 +61,15 @@ extension Salvage {
         let tables = reader.tables.compactMap(store.schema.table(named:))
         let writer = BatchWriter(store)
         var trackers = Array(repeating: GapTracker(), count: tables.count)
-        var (current, failures, isInGap, stored) = (0, 0, false, MachinePosition?.none)
+        var current = 0
+        var failures = 0
+        var isInGap = false
+        var stored = MachinePosition?.none
         // A gap may span several tables.
         func closeGap(at number: Int) {
             if isInGap { for spanned in min(current, number)...max(current, number) { trackers[spanned].skip() } }
-            (current, isInGap) = (number, false)
+            current = number
+            isInGap = false
         }
         let counts = try reader.salvageRows(skip: { isInGap = true }) { number, key, value, isAuthentic in
             let table = tables[number]
@@ -94,7 +100,9 @@ extension Salvage {
         _ key: RawSpan, _ value: RawSpan, of table: TableDescription, failures: inout Int
     ) -> (key: [UInt8], value: [UInt8])? {
         guard (1...RawTable.keyByteCountMax).contains(key.byteCount) else { return nil }
-        var (key, value, plaintext) = (key.array, value.array, [UInt8]())
+        var key = key.array
+        var value = value.array
+        var plaintext = [UInt8]()
         guard table.isSealed else { return (key, value) }
         func decrypts() -> Bool { (try? store.keyring.openRecord(value.span.bytes, table: table.name, key: key.span.bytes, into: &plaintext)) != nil }
         func flip(_ bit: Int) {

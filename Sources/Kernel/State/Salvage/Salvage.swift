@@ -28,7 +28,8 @@ package final class Salvage {
     var position = MachinePosition.initial
     var lostRows: [String: LostRows] = [:]
     /// The highest log index and key term among the sealed rows.
-    var (revisionMax, keyTermMax) = (UInt64(0), UInt32(1))
+    var revisionMax = UInt64(0)
+    var keyTermMax = UInt32(1)
 
     private var reported: Set<Loss> = []
     private var finalSteps: [() throws -> Void] = []
@@ -43,9 +44,12 @@ package final class Salvage {
         if let stored = storedPosition, stored.appliedIndex >= revisionMax, store.keyring.terms.contains(stored.keyTerm),
             max(stored.appliedIndex, stored.appliedTerm, stored.nextResourceNumber, stored.nextValueNumber) < 1 << 48
         {
-            (position, hasPosition) = (stored, true)
+            position = stored
+            hasPosition = true
         } else {
-            (position.appliedIndex, position.appliedTerm, position.keyTerm) = (max(revisionMax, 1), 1, keyTermMax)
+            position.appliedIndex = max(revisionMax, 1)
+            position.appliedTerm = 1
+            position.keyTerm = keyTermMax
         }
         store.keyring.use(term: position.keyTerm)
         try store.environment.write { txn in
@@ -58,7 +62,8 @@ package final class Salvage {
     }
 
     private func runSteps() throws {
-        (resourceNumbers, valueNumbers) = ([], [])
+        resourceNumbers = []
+        valueNumbers = []
         for step in store.schema.salvageSteps { try step(self) }
         for step in exchange(&finalSteps, with: []) { try step() }
         position.nextResourceNumber = max(position.nextResourceNumber, (resourceNumbers.max() ?? 0) + 1)

@@ -56,7 +56,9 @@ package final class Schema: Sendable {
             answers.add(type.tags) { tag, reader throws(DecodingFailure) in try type.init(tag: tag, from: &reader) }
         }
         for type in refusals { failures.add(type.tags) { tag, reader throws(DecodingFailure) in try type.init(tag: tag, from: &reader) } }
-        (commandDecoders, answerDecoders, refusalDecoders) = (commands, answers, failures)
+        commandDecoders = commands
+        answerDecoders = answers
+        refusalDecoders = failures
     }
 
     /// Returns the context of the given type that a capability's ``StateDescription`` has supplied.

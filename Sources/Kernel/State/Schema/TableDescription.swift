@@ -39,6 +39,8 @@ package struct TableCheck: Equatable, Sendable {
     package var lostValueCount: Int
 
     package init(rowCount: Int, valueCount: Int, lostValueCount: Int) {
-        (self.rowCount, self.valueCount, self.lostValueCount) = (rowCount, valueCount, lostValueCount)
+        self.rowCount = rowCount
+        self.valueCount = valueCount
+        self.lostValueCount = lostValueCount
     }
 }

@@ -36,7 +36,9 @@ package struct OverdueDeletion: Codable, Sendable {
     package let kind: Kind
     package let arn: String
 
-    package init(_ kind: Kind, arn: String) { (self.kind, self.arn) = (kind, arn) }
+    package init(_ kind: Kind, arn: String) { 
+    self.kind = kind
+    self.arn = arn }
 }
 
 extension StateStore {
@@ -69,7 +71,9 @@ extension StateStore {
 
 extension Transition {
     package mutating func endRestorePause(in txn: inout WriteTransaction) throws {
-        let (key, resumedKey, time) = (RestorePause.key, RestorePause.resumedKey, mutation.at)
+        let key = RestorePause.key
+        let resumedKey = RestorePause.resumedKey
+        let time = mutation.at
         if mutation.level >= .v0_10, try store.areRotationsPaused(in: txn) {
             try seal(tables.cluster, key: resumedKey.span.bytes, in: &txn) { $0.write(time) }
         }

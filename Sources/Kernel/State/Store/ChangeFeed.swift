@@ -12,7 +12,8 @@ package struct ResourceFilter: Equatable, Sendable {
             shortest.append(prefix)
         }
         // `Set(names)` would reserve room for every repetition of a name.
-        (self.names, self.prefixes) = (names.reduce(into: []) { $0.insert($1) }, shortest)
+        self.names = names.reduce(into: []) { $0.insert($1) }
+        self.prefixes = shortest
     }
 
     package func matches(_ resource: ResourceKey) -> Bool { names.contains(resource) || prefixes.contains(where: resource.starts) }
@@ -118,7 +119,9 @@ package final class ChangeFeed: Sendable {
     /// Records that any resource may have changed at this log index.
     func invalidateAll(at index: UInt64) {
         let woken = state.withLock { state in
-            (state.lastIndex, state.changes, state.start) = (index, [], state.start.map { _ in index })
+            state.lastIndex = index
+            state.changes = []
+            state.start = state.start.map { _ in index }
             return Array(state.subscribers.keys).compactMap { state.subscribers[$0]?.waiting.take() }
         }
         for (position, wake) in woken { wake(ChangeNotice(unchangedThrough: position, index: index)) }
@@ -199,7 +202,9 @@ package final class ChangeFeed: Sendable {
         state.withLock { state in
             guard state.subscribers.isEmpty, state.start != nil else { return }
             state.idleTicks += 1
-            if state.idleTicks >= Self.idleTicksMax { (state.start, state.changes) = (nil, []) }
+            if state.idleTicks >= Self.idleTicksMax { 
+            state.start = nil
+            state.changes = [] }
         }
     }
 }

@@ -22,7 +22,10 @@ package struct Migration: Sendable {
     let move: Move
 
     /// Never remove a migration from a schema, since old snapshots need it.
-    package init(level: FeatureLevel, table: String, move: @escaping Move) { (self.level, self.table, self.move) = (level, table, move) }
+    package init(level: FeatureLevel, table: String, move: @escaping Move) { 
+    self.level = level
+    self.table = table
+    self.move = move }
 
     /// Limits on the rows and the changes of one step. One row may become a hundred, and clients wait during a step.
     static let rowsPerStep = 100

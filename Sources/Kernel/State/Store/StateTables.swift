@@ -9,7 +9,9 @@ package final class StateTable: Sendable {
     /// A ``TableIndex`` for each type of ``RowGroup`` that has been used.
     let indexes = Mutex<[ObjectIdentifier: any Sendable]>([:])
 
-    init(name: String, raw: RawTable) { (self.name, self.raw) = (name, raw) }
+    init(name: String, raw: RawTable) { 
+    self.name = name
+    self.raw = raw }
 }
 
 /// The open tables of the replicated state. Each capability adds a property for each of its own.

@@ -84,7 +84,8 @@ package struct TableIndex<Group: RowGroup>: Sendable {
 
     /// Returns the number of sorted entries that precede `entry`, by binary search.
     private static func lowerBound(of entry: Entry, in sorted: [Entry]) -> Int {
-        var (low, high) = (0, sorted.count)
+        var low = 0
+        var high = sorted.count
         while low < high {
             let middle = (low + high) / 2
             if sorted[middle] < entry { low = middle + 1 } else { high = middle }

@@ -37,7 +37,8 @@ struct Template: Sendable {
 
     /// - Throws: ``ClientFailure`` with the line of the first placeholder that cannot be filled.
     func render(_ readings: FetchedVersions) throws(ClientFailure) -> SecretBytes {
-        var (pieces, byteCount) = ([SecretBytes](), 0)
+        var pieces = [SecretBytes]()
+        var byteCount = 0
         for part in parts {
             let piece =
                 switch part {

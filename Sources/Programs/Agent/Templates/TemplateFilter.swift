@@ -50,7 +50,8 @@ enum TemplateFilter: String, CaseIterable, Sendable {
     /// Writes a JSON string that is also a valid string in YAML 1.1 and 1.2.
     private static func doubleQuote(_ text: UnsafeRawBufferPointer, _ put: (UInt8) -> Void) {
         put(UInt8(ascii: "\""))
-        var (parser, bytes) = (Unicode.UTF8.ForwardParser(), text.makeIterator())
+        var parser = Unicode.UTF8.ForwardParser()
+        var bytes = text.makeIterator()
         while case .valid(let units) = parser.parseScalar(from: &bytes) {
             if let escape = escape(Unicode.UTF8.decode(units)) { escape.utf8.forEach(put) } else { units.forEach(put) }
         }

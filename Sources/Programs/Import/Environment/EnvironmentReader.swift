@@ -64,7 +64,9 @@ struct EnvironmentReader {
         var lastLine = 0
         while scanner.skipToStatement() {
             let line = currentLine()
-            if line > lastLine + 1 { (previous, ambiguousStart) = (nil, nil) }
+            if line > lastLine + 1 { 
+            previous = nil
+            ambiguousStart = nil }
             if isContinuation(scanner.line) {
                 add(EnvironmentStatement(value: .failure(Self.continuationError), trailingText: scanner.takeLine()), line: line)
             } else {
@@ -105,7 +107,8 @@ struct EnvironmentReader {
         statement.trailingText = statement.trailingText?.trimmingEnd { $0 == "\r" }
         if let name = statement.name, let ambiguousStart, !statement.hasBrokenQuotes, statement.trailingText.map(UnquotedLines.closesQuote) == true {
             markAmbiguous(name)
-            (statement.name, statement.value) = (nil, .failure(Self.partOfValue(because: "line \(entries[ambiguousStart - 1].line)")))
+            statement.name = nil
+            statement.value = .failure(Self.partOfValue(because: "line \(entries[ambiguousStart - 1].line)"))
         }
         let isFragment = statement.name == nil && statement.trailingText.map(UnquotedLines.standsAlone) == false
         if isFragment { refuseContinuedEntries(in: line) }
@@ -126,7 +129,8 @@ struct EnvironmentReader {
             for index in ambiguousStart..<entries.count {
                 guard let name = entries[index].name else { continue }
                 markAmbiguous(name)
-                (entries[index].name, entries[index].value) = (nil, .failure(objection))
+                entries[index].name = nil
+                entries[index].value = .failure(objection)
             }
         } else if let previous, previous.trailingText?.isEmpty == false, case .success = previous.value {
             refuseLast("may continue on line \(line), which is not an assignment; put the whole value in quotes")

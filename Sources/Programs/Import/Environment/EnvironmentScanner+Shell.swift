@@ -112,7 +112,9 @@ extension EnvironmentScanner {
 
     private mutating func close(_ mark: String, from start: Int) {
         noteLineEnds(in: cursor.text[start..<cursor.position])
-        if !cursor.take(mark) { (hasHalted, leavesQuoteOpen) = (true, true) }
+        if !cursor.take(mark) { 
+        hasHalted = true
+        leavesQuoteOpen = true }
     }
 
     private mutating func takeDoubleQuoted() {
@@ -151,9 +153,11 @@ extension EnvironmentScanner {
     }
 
     private mutating func takeByte(radix: Int, digitsMax: Int) -> Unicode.Scalar? {
-        var (number, count) = (0, 0)
+        var number = 0
+        var count = 0
         while count < digitsMax, let character = cursor.peek, let digit = Character(character).hexDigitValue, digit < radix {
-            (number, count) = (number * radix + digit, count + 1)
+            number = number * radix + digit
+            count += 1
             cursor.position += 1
         }
         // `\x` without a digit yields a NUL byte, which no value may contain.

@@ -53,7 +53,8 @@ extension EnvironmentScanner {
     }
 
     private mutating func takeQuoted(_ mark: Unicode.Scalar, until end: Int) -> EnvironmentStatement {
-        let (start, text) = (cursor.position, cursor.text[(cursor.position + 1)..<end])
+        let start = cursor.position
+        let text = cursor.text[(cursor.position + 1)..<end]
         cursor.position = end + 1
         noteLineEnds(in: text)
         let isSpaced = !cursor.take(while: \.isSpaceOrTab).isEmpty
@@ -102,11 +103,13 @@ extension EnvironmentScanner {
         // Tools, and even their versions, disagree on which characters they trim.
         var scalars = UTF8()
         var bytes = text.makeIterator()
-        var (isFirst, followsSpace) = (true, false)
+        var isFirst = true
+        var followsSpace = false
         while case .scalarValue(let scalar) = scalars.decode(&bytes) {
             let isSpace = scalar.properties.isWhitespace || (0x1C...0x1F).contains(scalar.value)
             if (isFirst && isSpace) || (scalar == "#" && followsSpace && dialect != .compose) { refuseSpace() }
-            (isFirst, followsSpace) = (false, isSpace)
+            isFirst = false
+            followsSpace = isSpace
         }
         if followsSpace { refuseSpace() }
     }

@@ -34,7 +34,10 @@ struct EnvironmentScanner {
     /// The names that earlier lines assign, including those whose values were rejected.
     private var assignedNames: Set<String> = []
 
-    init(dialect: EnvironmentDialect?, cursor: TextCursor, value: ValueBuilder) { (self.dialect, self.cursor, self.value) = (dialect, cursor, value) }
+    init(dialect: EnvironmentDialect?, cursor: TextCursor, value: ValueBuilder) { 
+    self.dialect = dialect
+    self.cursor = cursor
+    self.value = value }
 
     /// The text from the cursor to the end of the line, without trailing whitespace.
     var line: TextSlice { cursor.rest.prefix { !isLineEnd(Unicode.Scalar($0)) }.trimmingEnd { $0.isOne(of: " \t\r") } }

@@ -6,7 +6,9 @@ struct TextCursor {
     let text: TextSlice
     var position: Int
 
-    init(_ text: TextSlice) { (self.text, position) = (text, text.startIndex) }
+    init(_ text: TextSlice) { 
+    self.text = text
+    position = text.startIndex }
 
     var peek: Unicode.Scalar? { position < text.endIndex ? Unicode.Scalar(text[position]) : nil }
     var rest: TextSlice { text[position...] }

@@ -20,7 +20,9 @@ struct ValueBuilder {
     private var referenceBudget = 16 << 20
 
     /// - Parameter buffer: ``byteCountMax`` bytes that stay valid while the builder exists.
-    init(buffer: UnsafeMutableRawBufferPointer, allowsEncrypted: Bool) { (self.buffer, self.allowsEncrypted) = (buffer, allowsEncrypted) }
+    init(buffer: UnsafeMutableRawBufferPointer, allowsEncrypted: Bool) { 
+    self.buffer = buffer
+    self.allowsEncrypted = allowsEncrypted }
 
     /// - Parameter byte: One byte as a scalar, as ``TextCursor`` returns it.
     mutating func append(_ byte: Unicode.Scalar) {
@@ -66,7 +68,9 @@ struct ValueBuilder {
 
     /// Returns the current value and resets the builder for the next one.
     mutating func finish() -> Result<SecretBytes, InvalidValue> {
-        defer { (count, firstError) = (0, nil) }
+        defer { 
+        count = 0
+        firstError = nil }
         if let firstError { return .failure(firstError) }
         let bytes = UnsafeRawBufferPointer(rebasing: buffer[..<count])
         let isInvalidUTF8 = transcode(bytes.makeIterator(), from: UTF8.self, to: UTF8.self, stoppingOnError: true, into: { _ in })

@@ -20,7 +20,8 @@ struct VariableAssignment: Equatable {
     static func read(file text: String, path: String) throws(CommandFailure) -> [VariableAssignment] {
         var assignments: [VariableAssignment] = []
         for (index, line) in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated() {
-            let (line, origin) = (line.trimmed, "line \(index + 1) of '\(path)'")
+            let line = line.trimmed
+            let origin = "line \(index + 1) of '\(path)'"
             if line.isEmpty || line.hasPrefix("#") { continue }
             let (variable, rest) = try split(line.hasPrefix("export ") ? String(line.dropFirst("export ".count)) : line, origin: origin)
             guard let reference = unquoted(rest.trimmed) else {
@@ -51,7 +52,8 @@ struct VariableAssignment: Equatable {
         var rest = text[word.endIndex...]
         if let quote = text.first, quote == "\"" || quote == "'" {
             guard let end = text.dropFirst().firstIndex(of: quote) else { return nil }
-            (word, rest) = (text[..<end].dropFirst(), text[end...].dropFirst())
+            word = text[..<end].dropFirst()
+            rest = text[end...].dropFirst()
         }
         return rest.isEmpty || rest.first?.isWhitespace == true && rest.trimmed.hasPrefix("#") ? String(word) : nil
     }

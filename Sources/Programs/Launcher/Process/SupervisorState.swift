@@ -35,7 +35,9 @@ struct SupervisorState {
     private(set) var nextDeadline: ContinuousClock.Instant?
 
     init(_ program: UserProgram, settings: Supervisor.Settings, logger: Logger) {
-        (self.program, self.settings, self.logger) = (program, settings, logger)
+        self.program = program
+        self.settings = settings
+        self.logger = logger
     }
 
     mutating func receive(_ signal: linux_signal) {
@@ -61,7 +63,8 @@ struct SupervisorState {
             restart?.lastSignals[child] = nil
             guard child == process else { return }
             guard restart != nil else { Self.terminate(as: ending) }
-            (process, isStopped) = (nil, false)
+            process = nil
+            isStopped = false
             restart?.termination = ending
         }
     }
@@ -117,7 +120,10 @@ struct SupervisorState {
             logger.error("\(error)")
             Self.terminate(as: .exited(error.status))
         }
-        (variables, restart, nextDeadline, earliestRestart) = (wanted, nil, nil, .now + Self.runTimeMin)
+        variables = wanted
+        restart = nil
+        nextDeadline = nil
+        earliestRestart = .now + Self.runTimeMin
     }
 
     /// Exits the way the program did. Skips libraries' exit handlers, since other threads still use those libraries.

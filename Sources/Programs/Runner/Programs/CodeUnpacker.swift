@@ -75,7 +75,8 @@ struct CodeUnpacker: Sendable {
     private func fetch(_ invocation: ClaimedInvocation) async throws -> OwnedDescriptor {
         var parts: [SecretBytes] = []
         var hasher = SHA256Hasher()
-        var (partCount, byteCount) = (1, 0)
+        var partCount = 1
+        var byteCount = 0
         while parts.count < partCount {
             let answer = try await cluster.call("GetFunctionCode") { json in
                 json.member("FunctionName", invocation.name)
@@ -85,7 +86,8 @@ struct CodeUnpacker: Sendable {
             guard answer.status == 200, let count = answer.members?["PartCount"]?.integer(in: 1...10_000),
                 let text = answer.members?["Content"]?.text, let part = Base64.decode(SecretBytes(utf8: text))
             else { throw FunctionFailure.unavailable("The runner cannot fetch the function's code: \(answer.refusal)") }
-            (partCount, byteCount) = (count, byteCount + part.count)
+            partCount = count
+            byteCount += part.count
             guard byteCount <= Self.zipBytesMax else { throw Self.invalid("is larger than \(Self.zipBytesMax >> 20) MiB") }
             hasher.update(part.bytes)
             parts.append(part)

@@ -80,7 +80,8 @@ struct ProgramFunction: Sendable {
     }
 
     private func reservedVariables(_ invocation: ClaimedInvocation) -> [String: String] {
-        let (key, region) = (invocation.credentials, cluster.settings.region)
+        let key = invocation.credentials
+        let region = cluster.settings.region
         return [
             "_HANDLER": invocation.handler, "LAMBDA_TASK_ROOT": Self.taskRoot, "LAMBDA_RUNTIME_DIR": "/var/runtime",
             "AWS_EXECUTION_ENV": "AWS_Lambda_\(invocation.runtime)", "AWS_LAMBDA_INITIALIZATION_TYPE": "on-demand",

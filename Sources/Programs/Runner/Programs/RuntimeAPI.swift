@@ -35,13 +35,16 @@ final class RuntimeAPI: Sendable {
 
     /// - Parameter timer: The program's timer. It restarts when the event is delivered, and expires when the program
     ///   responds.
-    init(_ invocation: ClaimedInvocation, timer: ProcessTimer) { (self.invocation, self.timer) = (invocation, timer) }
+    init(_ invocation: ClaimedInvocation, timer: ProcessTimer) { 
+    self.invocation = invocation
+    self.timer = timer }
 
     var state: State { current.withLock { $0 } }
 
     /// Checks the `Host` header. Compares digests, so that timing reveals nothing about the secret name.
     func isAuthorized(_ head: HTTPRequestHead) -> Bool {
-        let (given, own) = (Array((head.headers.first(name: "host") ?? "").prefix { $0 != ":" }.utf8), Array(host.utf8))
+        let given = Array((head.headers.first(name: "host") ?? "").prefix { $0 != ":" }.utf8)
+        let own = Array(host.utf8)
         return SHA256.hash(given.span.bytes) == SHA256.hash(own.span.bytes)
     }
 
@@ -49,7 +52,8 @@ final class RuntimeAPI: Sendable {
     func reply(to head: HTTPRequestHead, body: [UInt8], trailers: HTTPHeaders?) -> Reply? {
         guard head.uri.hasPrefix(Self.base) else { return .refusal(.notFound, "NotFound") }
         let route = String(head.uri.dropFirst(Self.base.count))
-        let (response, error) = ("invocation/\(invocation.id)/response", "invocation/\(invocation.id)/error")
+        let response = "invocation/\(invocation.id)/response"
+        let error = "invocation/\(invocation.id)/error"
         return current.withLock { state in
             switch (head.method, route, state) {
             case (.GET, "invocation/next", .starting):

@@ -36,7 +36,10 @@ struct RotatingSecret: Sendable {
         guard let event = SecretObject(SecretBytes(utf8: invocation.payload)), let step = event.string("Step").flatMap(Step.init),
             let id = event.string("SecretId"), let version = event.string("ClientRequestToken")
         else { throw FunctionFailure("Function.InvalidEvent", "The event is no step of a rotation: it needs Step, SecretId and ClientRequestToken.") }
-        (self.invocation, self.step, self.id, self.version) = (invocation, step, id, version)
+        self.invocation = invocation
+        self.step = step
+        self.id = id
+        self.version = version
         rotationToken = event.string("RotationToken")
         secrets = FunctionSecrets(cluster: cluster, credentials: invocation.credentials)
     }

@@ -38,10 +38,12 @@ struct Grant {
         // On a table that does not exist, the server accepts a grant only together with CREATE, which ALL includes.
         let isTable = object.utf8.first == UInt8(ascii: "`") && object.utf8.last == UInt8(ascii: "`")
         let hasCreate = isTable && items.contains(where: ["CREATE", "ALL PRIVILEGES"].contains)
-        let (keywords, option) = (hasCreate && list != "ALL PRIVILEGES" ? "GRANT CREATE," : "GRANT", isGrantable ? "WITH GRANT OPTION" : "")
+        let keywords = hasCreate && list != "ALL PRIVILEGES" ? "GRANT CREATE," : "GRANT"
+        let option = isGrantable ? "WITH GRANT OPTION" : ""
         func trait(_ subject: String, give: String, includedIn: String? = nil) -> AccountTrait {
             var trait = AccountTrait(subject, add: AccountTrait.Change(give, option), remove: AccountTrait.Change("REVOKE \(subject) FROM"))
-            (trait.includedIn, trait.hasValue) = (includedIn, false)
+            trait.includedIn = includedIn
+            trait.hasValue = false
             return trait
         }
         let traits = privileges.map { trait($0, give: "\(keywords) \($0) TO", includedIn: "ALL PRIVILEGES ON \(object)") }
@@ -55,7 +57,8 @@ struct Grant {
     /// Returns the traits of a grant whose GRANT or ADMIN option can only be removed by revoking the grant and granting
     /// it again.
     private func indivisibleTraits(_ what: String, called subject: String, option: String) -> [AccountTrait] {
-        let (grant, revoke) = ("GRANT \(what) TO", AccountTrait.Change("REVOKE \(what) FROM"))
+        let grant = "GRANT \(what) TO"
+        let revoke = AccountTrait.Change("REVOKE \(what) FROM")
         let plain = AccountTrait(subject, add: AccountTrait.Change(grant), remove: revoke)
         return isGrantable ? [plain, AccountTrait("\(option) for \(subject)", add: AccountTrait.Change(grant, "WITH \(option)"), remove: revoke)] : [plain]
     }

@@ -24,7 +24,8 @@ extension MySQLConnection {
             }
             return "\(prefix) IDENTIFIED VIA \(clauses.joined(separator: " OR ")) \(suffix)"
         }
-        let (hashed, plain) = (statement(hash: Self.nativeHash(of: password).map(literal)), statement(hash: nil))
+        let hashed = statement(hash: Self.nativeHash(of: password).map(literal))
+        let plain = statement(hash: nil)
         if hashed != plain, try rows(hashed, unless: Self.hashRejectedCodes) != nil { return }
         try run(plain)
     }

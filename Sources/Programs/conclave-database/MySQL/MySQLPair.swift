@@ -17,9 +17,11 @@ struct MySQLPair: UserPair {
     private let otherExisted: Bool
 
     init(_ connection: MySQLConnection, current: String, other: String, hostPattern: String) throws(Failure) {
-        (self.connection, self.hostPattern) = (connection, hostPattern)
+        self.connection = connection
+        self.hostPattern = hostPattern
         names = UserNames(current: current, other: other, otherIsOriginal: other.utf8.count < current.utf8.count)
-        (self.current, self.other) = (connection.account(current, at: hostPattern), connection.account(other, at: hostPattern))
+        self.current = connection.account(current, at: hostPattern)
+        self.other = connection.account(other, at: hostPattern)
         try connection.checkWritable()
         let users = "\(connection.literal(current)), \(connection.literal(other))"
         let rows = try connection.rows("SELECT user, host FROM mysql.user WHERE user IN (\(users)) AND host <> ''")
@@ -110,7 +112,8 @@ struct MySQLPair: UserPair {
     }
 
     private func partitionStale(_ traits: [AccountTrait], of holder: String) throws(Failure) -> (live: [AccountTrait], gone: [AccountTrait]) {
-        var (live, gone): ([AccountTrait], [AccountTrait]) = ([], [])
+        var live: [AccountTrait] = []
+        var gone: [AccountTrait] = []
         for trait in traits {
             if try isStale(trait, of: holder) { gone.append(trait) } else { live.append(trait) }
         }

@@ -49,7 +49,8 @@ struct MySQLSession: DatabaseSession {
         try checkNotExpired()
         let account = try connection.run("SELECT CURRENT_USER()").joined().utf8
         let at = account.lastIndex(of: UInt8(ascii: "@")) ?? account.endIndex
-        let (user, hosts) = (String(decoding: account[..<at], as: UTF8.self), String(decoding: account[at...].dropFirst(), as: UTF8.self))
+        let user = String(decoding: account[..<at], as: UTF8.self)
+        let hosts = String(decoding: account[at...].dropFirst(), as: UTF8.self)
         guard login.hasUser(user) else {
             throw Failure(.login, "the server takes '\(login.user)' for another account, \(connection.account(user, at: hosts))")
         }

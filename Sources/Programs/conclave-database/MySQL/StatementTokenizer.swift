@@ -5,7 +5,8 @@ enum StatementTokenizer {
     static func split(_ text: String, at separator: Unicode.Scalar = " ") -> [String] {
         var parts = [""]
         var quote: Unicode.Scalar?
-        var (isEscaped, depth) = (false, 0)
+        var isEscaped = false
+        var depth = 0
         for scalar in text.unicodeScalars {
             if scalar == separator, quote == nil, depth == 0 {
                 parts.append("")

@@ -6,7 +6,9 @@ struct AccountTrait {
         let prefix: String
         let suffix: String
 
-        init(_ prefix: String, _ suffix: String = "") { (self.prefix, self.suffix) = (prefix, suffix) }
+        init(_ prefix: String, _ suffix: String = "") { 
+        self.prefix = prefix
+        self.suffix = suffix }
 
         func statement(for account: String) -> String { suffix.isEmpty ? "\(prefix) \(account)" : "\(prefix) \(account) \(suffix)" }
     }
@@ -23,7 +25,10 @@ struct AccountTrait {
     /// other privileges of the account.
     var hasValue = true
 
-    init(_ subject: String, add: Change?, remove: Change?) { (self.subject, self.add, self.remove) = (subject, add, remove) }
+    init(_ subject: String, add: Change?, remove: Change?) { 
+    self.subject = subject
+    self.add = add
+    self.remove = remove }
 
     /// An ALTER USER option, with the clause that sets it and the clause that restores the default.
     static func option(_ subject: String, _ set: String, default reset: String) -> AccountTrait {

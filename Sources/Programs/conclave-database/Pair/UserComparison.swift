@@ -18,7 +18,8 @@ struct UserComparison {
     private let replaced: [AccountTrait]
 
     init(_ names: UserNames, current: [AccountTrait], other: [AccountTrait]) {
-        let (wanted, held) = (Set(current.map(\.subject)), Dictionary(other.map { ($0.subject, $0) }) { first, _ in first })
+        let wanted = Set(current.map(\.subject))
+        let held = Dictionary(other.map { ($0.subject, $0) }) { first, _ in first }
         self.names = names
         missing = current.filter { trait in held[trait.subject].map { trait.hasValue && $0.add != trait.add } ?? true }
         extra = other.filter { !wanted.contains($0.subject) && $0.includedIn.map(wanted.contains) != true }

@@ -12,7 +12,8 @@ final class PostgreSQLConnection {
             "sslmode": authorities == nil ? "disable" : "verify-full", "sslrootcert": authorities ?? "", "gssencmode": "disable",
             "client_encoding": "UTF8", "application_name": "conclave",
         ]
-        let (keys, values) = (settings.map { strdup($0.key) } + [nil], settings.map { strdup($0.value) } + [nil])
+        let keys = settings.map { strdup($0.key) } + [nil]
+        let values = settings.map { strdup($0.value) } + [nil]
         defer { for text in keys + values { free(text) } }
         // expand_dbname is 0, so the database name is never parsed as a connection string.
         guard let handle = PQconnectStartParams(keys.map { UnsafePointer($0) }, values.map { UnsafePointer($0) }, 0) else {

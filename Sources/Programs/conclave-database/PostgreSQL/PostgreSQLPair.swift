@@ -12,7 +12,8 @@ struct PostgreSQLPair: UserPair {
             try connection.run("CREATE ROLE \(other.asIdentifier) LOGIN IN ROLE \(current.asIdentifier)")
         }
         try Self.checkHasAdminOption(other, connection)
-        let (first, second) = (try Self.role(current, connection), try Self.role(other, connection))
+        let first = try Self.role(current, connection)
+        let second = try Self.role(other, connection)
         let otherIsOriginal = first.isMember(of: second) || (!second.isMember(of: first) && other.utf8.count < current.utf8.count)
         names = UserNames(current: current, other: other, otherIsOriginal: otherIsOriginal)
     }
@@ -41,14 +42,16 @@ struct PostgreSQLPair: UserPair {
 
     func compare() throws(Failure) -> UserComparison {
         let (original, clone) = try roles()
-        let (first, second) = (original.traitsAsOriginal, clone.traits(asCloneOf: original))
+        let first = original.traitsAsOriginal
+        let second = clone.traits(asCloneOf: original)
         return UserComparison(names, current: names.otherIsOriginal ? second : first, other: names.otherIsOriginal ? first : second)
     }
 
     func apply(_ change: AccountTrait.Change) throws(Failure) { try connection.run(change.statement(for: names.other.asIdentifier)) }
 
     private func roles() throws(Failure) -> (original: PostgreSQLRole, clone: PostgreSQLRole) {
-        let (current, other) = (try Self.role(names.current, connection), try Self.role(names.other, connection))
+        let current = try Self.role(names.current, connection)
+        let other = try Self.role(names.other, connection)
         return names.otherIsOriginal ? (other, current) : (current, other)
     }
 

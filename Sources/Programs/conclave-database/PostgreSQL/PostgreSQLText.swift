@@ -13,7 +13,8 @@ extension String {
     /// Parses the server's text form of an array, such as `{a,"b \"c\""}`.
     var arrayElements: [String] {
         var elements = [""]
-        var (isQuoted, isEscaped) = (false, false)
+        var isQuoted = false
+        var isEscaped = false
         for scalar in unicodeScalars.dropFirst().dropLast() {
             switch scalar {
             case "\\" where !isEscaped: isEscaped = true

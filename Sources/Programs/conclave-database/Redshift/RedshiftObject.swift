@@ -25,7 +25,8 @@ struct RedshiftObject {
         return Set(letters).subtracting(Self.ignoredLetters + "*").sorted().flatMap { letter -> [AccountTrait] in
             let scope = prefix.isEmpty ? name : "\(name) (\(prefix.dropLast()))"
             guard let privilege = Self.privileges[letter] else { return [.manualOnly("the privilege '\(letter)' on \(scope)")] }
-            let (grant, target) = ("\(prefix)GRANT \(privilege) ON \(name) TO", "\(privilege) ON \(name) FROM")
+            let grant = "\(prefix)GRANT \(privilege) ON \(name) TO"
+            let target = "\(privilege) ON \(name) FROM"
             let plain = AccountTrait("\(privilege) ON \(scope)", add: AccountTrait.Change(grant), remove: AccountTrait.Change("\(prefix)REVOKE \(target)"))
             guard grantable.contains(letter) else { return [plain] }
             let remove = AccountTrait.Change("\(prefix)REVOKE GRANT OPTION FOR \(target)")

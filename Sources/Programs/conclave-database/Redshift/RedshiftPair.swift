@@ -11,7 +11,8 @@ struct RedshiftPair: UserPair {
     private let canReadSystemViews: Bool
 
     init(_ connection: PostgreSQLConnection, current: String, other: String, passwordClause: String) throws(Failure) {
-        (self.connection, self.passwordClause) = (connection, passwordClause)
+        self.connection = connection
+        self.passwordClause = passwordClause
         names = UserNames(current: current, other: other, otherIsOriginal: other.utf8.count < current.utf8.count)
         let views = try connection.run("SELECT 1 FROM pg_class WHERE relname IN ('svv_user_info', 'svv_user_grants')")
         let rows = views.count < 2 ? [] : try connection.run("SELECT 1 FROM svv_user_info WHERE user_name = \(current.asLiteral)")
@@ -66,7 +67,8 @@ struct RedshiftPair: UserPair {
 
     private func roles(of user: String) throws(Failure) -> [AccountTrait] {
         try connection.run("SELECT role_name, admin_option FROM svv_user_grants WHERE user_name = \(user.asLiteral)").flatMap { row -> [AccountTrait] in
-            let (grant, role) = ("GRANT ROLE \(row[0].asIdentifier) TO", "ROLE \(row[0].asIdentifier) FROM")
+            let grant = "GRANT ROLE \(row[0].asIdentifier) TO"
+            let role = "ROLE \(row[0].asIdentifier) FROM"
             let plain = AccountTrait("the role '\(row[0])'", add: AccountTrait.Change(grant), remove: AccountTrait.Change("REVOKE \(role)"))
             guard row[1] == "t" else { return [plain] }
             let remove = AccountTrait.Change("REVOKE ADMIN OPTION FOR \(role)")

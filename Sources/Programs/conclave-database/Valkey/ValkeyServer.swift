@@ -34,7 +34,8 @@ struct ValkeyServer {
                 information["config_file"] == nil ? "" : ", or allow CONFIG REWRITE with \"rewriteconfig\": true in the administrator's secret"
             throw Failure(.secret, "\(name) would forget a new password at its next restart; give it an aclfile\(other)")
         }
-        (self.connection, self.information) = (connection, information)
+        self.connection = connection
+        self.information = information
     }
 
     var login: Login { connection.login }

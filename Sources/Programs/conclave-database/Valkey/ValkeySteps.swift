@@ -44,7 +44,8 @@ struct ValkeySteps {
 
     private func check() throws(Failure) -> String {
         let found = try inspect()
-        var (isEncrypted, areRightsKnown) = (true, true)
+        var isEncrypted = true
+        var areRightsKnown = true
         var staleServers: [String] = []
         for (server, hashes) in found {
             if try !server.dryRunSet(of: current.user) { areRightsKnown = false }
@@ -71,7 +72,8 @@ struct ValkeySteps {
             servers.append(try ValkeyServer(connection, canRewriteConfiguration: canRewrite))
         }
         try ValkeyServer.checkAllServersListed(servers)
-        let (user, known) = (current.user, knownHashes)
+        let user = current.user
+        let known = knownHashes
         var found: [(server: ValkeyServer, hashes: Set<String>)] = []
         for server in servers {
             let hashes = try server.hashes(of: user)

@@ -73,7 +73,8 @@ final class ValkeyStream {
         ERR_clear_error()
         errno = 0
         guard SSL_connect(tls) != 1 else { return }
-        let (cause, verdict) = (lastIOFailure.reason, SSL_get_verify_result(tls))
+        let cause = lastIOFailure.reason
+        let verdict = SSL_get_verify_result(tls)
         guard verdict != X509_V_OK else { throw Failure(.connection, "\(cause). Is this the server's tls-port? \"ssl\": false does without TLS") }
         throw Failure(
             .connection,

@@ -27,7 +27,9 @@ package struct ParameterModel: Model {
         let value: UInt64
         let version: UInt64
 
-        package init(value: UInt64, version: UInt64) { (self.value, self.version) = (value, version) }
+        package init(value: UInt64, version: UInt64) { 
+        self.value = value
+        self.version = version }
 
         package var description: String { self == .absent ? "absent" : "value \(value), version \(version)" }
     }

@@ -52,7 +52,8 @@ struct RegisterCommand: Hashable, Sendable {
     /// - Returns: Nil if a node at this feature level does not know the command.
     init?(_ bytes: [UInt8], level: UInt16) {
         guard bytes.count >= Self.byteCount else { return nil }
-        let (first, second) = (bytes.word(at: 33), bytes.word(at: 41))
+        let first = bytes.word(at: 33)
+        let second = bytes.word(at: 41)
         switch bytes[0] {
         case 1: action = .put(first, token: second)
         case 2 where level >= Self.compareAndSetLevel: action = .compareAndSet(expected: first, new: second)

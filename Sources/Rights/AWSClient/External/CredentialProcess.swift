@@ -24,12 +24,14 @@ package struct CredentialProcess: Equatable, Sendable {
         guard let words = Self.split(command), !words.isEmpty else {
             throw CommandFailure(description: "\(subject) is not a valid command: check its quotes and backslashes")
         }
-        (self.words, self.fileVariable) = (words, fileVariable)
+        self.words = words
+        self.fileVariable = fileVariable
     }
 
     /// Splits like Python's `shlex.split`: honours quotes and backslashes, and expands nothing.
     static func split(_ command: String) -> [String]? {
-        var (words, rest) = ([String](), command[...])
+        var words = [String]()
+        var rest = command[...]
         var word: String?
         var quote: Character?
         while let character = rest.popFirst() {
@@ -39,7 +41,8 @@ package struct CredentialProcess: Equatable, Sendable {
                 guard let next = rest.popFirst() else { return nil }
                 word = (word ?? "") + (quote == nil || next == "\"" || next == "\\" ? "" : "\\") + String(next)
             } else if quote == nil, character == "'" || character == "\"" {
-                (quote, word) = (character, word ?? "")
+                quote = character
+                word = word ?? ""
             } else if quote == nil, character == " " || character == "\t" {
                 if let word { words.append(word) }
                 word = nil
@@ -81,13 +84,15 @@ package struct CredentialProcess: Equatable, Sendable {
 
     private func run(_ timer: ProcessTimer) throws -> SecretBytes {
         let (process, reader) = try start()
-        var (count, hasEnded) = (0, false)
+        var count = 0
+        var hasEnded = false
         let output = SecretBytes(count: ExternalCredentials.byteCountMax + Self.statusByteCount + 1) { bytes in
             while !hasEnded, count < bytes.count, !timer.hasExpired {
                 var request = pollfd(fd: reader.rawValue, events: Int16(POLLIN), revents: 0)
                 guard poll(&request, 1, 50) > 0 else { continue }
                 let more = read(reader.rawValue, bytes.baseAddress?.advanced(by: count), bytes.count - count)
-                (count, hasEnded) = (count + max(0, more), more == 0)
+                count = count + max(0, more)
+                hasEnded = more == 0
             }
         }
         if !hasEnded { kill(-process, SIGKILL) }

@@ -52,7 +52,10 @@ package struct LoginToken: Sendable {
             case .secret(let refreshToken)? = all["refreshToken"], case .secret(let pem)? = all["dpopKey"], let key = try? ES256Key(pem: pem)
         else { return nil }
         credentials = AccessCredentials(accessKeyID: id, secret: secret, sessionToken: token, expiry: expiry)
-        (self.clientID, self.refreshToken, self.key, self.members) = (clientID, refreshToken, key, members)
+        self.clientID = clientID
+        self.refreshToken = refreshToken
+        self.key = key
+        self.members = members
     }
 
     /// Returns the token updated with the response to a refresh token grant.

@@ -71,7 +71,8 @@ package struct SharedConfig: Sendable {
         var sections: [Section] = []
         var entryIndentation: Int?
         for (number, line) in lines.enumerated() where Self.hasContent(line) {
-            let (text, depth) = (line.trimmed, line.prefix(while: \.isWhitespace).count)
+            let text = line.trimmed
+            let depth = line.prefix(while: \.isWhitespace).count
             if let entryIndentation, depth > entryIndentation, var entry = sections[sections.count - 1].entries.popLast() {
                 entry.lines = entry.lines.lowerBound..<number + 1
                 sections[sections.count - 1].entries.append(entry)

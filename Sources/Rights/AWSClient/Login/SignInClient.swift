@@ -19,7 +19,9 @@ package struct SignInClient: Sendable {
         guard !AWSHost.isAWS(endpoint.address.host) else {
             throw ClientFailure("\(endpoint.url) belongs to AWS, where conclave cannot sign in; give the cluster's address as the endpoint")
         }
-        (self.endpoint, self.authoritiesFile, self.answerTimeout) = (endpoint, authoritiesFile, answerTimeout)
+        self.endpoint = endpoint
+        self.authoritiesFile = authoritiesFile
+        self.answerTimeout = answerTimeout
     }
 
     /// Returns the URL at which users reach the cluster.
@@ -46,7 +48,8 @@ package struct SignInClient: Sendable {
 
     /// Exchanges an authorization code for a session bound to a new key.
     package func redeem(_ code: String, verifier: String, clientID: String, redirect: String) async throws -> LoginToken {
-        let (key, now) = (try ES256Key.generate(), WallClock.seconds)
+        let key = try ES256Key.generate()
+        let now = WallClock.seconds
         let answer = try await post("/v1/token", key: key) { json in
             json.member("clientId", clientID)
             json.member("grantType", "authorization_code")

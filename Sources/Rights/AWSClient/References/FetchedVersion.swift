@@ -30,7 +30,8 @@ package struct FetchedVersion: Sendable {
     private func object() throws(ClientFailure) -> [JSONMember] {
         var limits = JSONLimits()
         // The limit on a value's size already bounds both counts.
-        (limits.values, limits.numberBytes) = (max(value.bytes.count, 1), max(value.bytes.count, 1))
+        limits.values = max(value.bytes.count, 1)
+        limits.numberBytes = max(value.bytes.count, 1)
         let failure = "\(subject) has no members: its value is"
         let json: JSONValue
         do throws(JSONError) { json = try JSONReader.readSecret(withoutByteOrderMark.bytes, limits: limits) } catch {

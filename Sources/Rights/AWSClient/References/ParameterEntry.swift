@@ -15,7 +15,10 @@ package struct ParameterEntry: Sendable {
         guard let name = entry["Name"]?.text, let type = entry["Type"]?.text, let version = entry["Version"]?.integer(in: 1...Int.max),
             case .secret(let text)? = entry["Value"]
         else { return nil }
-        (self.name, self.type, self.version, value) = (name, type, version, FetchedSecretValue(isText: true, bytes: text))
+        self.name = name
+        self.type = type
+        self.version = version
+        value = FetchedSecretValue(isText: true, bytes: text)
     }
 }
 

@@ -64,7 +64,8 @@ final class S3Client: Sendable {
     private func credentials() async throws -> AccessCredentials {
         if let kept = roleCredentials.withLock({ $0 }), kept.isValid(at: WallClock.seconds + Self.renewalLeadSeconds) { return kept }
         var fetcher = CredentialsFetcher(settings: settings.credentialSettings)
-        (fetcher.server, fetcher.advice) = ("STS at \(settings.credentialSettings.endpoint.url)", settings.tls.advice)
+        fetcher.server = "STS at \(settings.credentialSettings.endpoint.url)"
+        fetcher.advice = settings.tls.advice
         let fetched = try await fetcher.fetch()
         if settings.credentialSettings.roleARN != nil { roleCredentials.withLock { $0 = fetched } }
         return fetched

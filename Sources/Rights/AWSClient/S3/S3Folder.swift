@@ -39,10 +39,12 @@ package struct S3Folder: Sendable {
     /// Lists the objects whose names start with `namePrefix` and have no further slash. Incomplete uploads are not
     /// listed.
     package func list(_ namePrefix: String) async throws -> [(name: String, byteCount: Int)] {
-        var (objects, token): ([(name: String, byteCount: Int)], String?) = ([], nil)
+        var objects: [(name: String, byteCount: Int)] = []
+        var token: String? = nil
         while true {
             let page = try await listPage(of: namePrefix, token.map { [("continuation-token", $0)] } ?? [])
-            let (keys, sizes) = (page.texts("Key"), page.texts("Size").compactMap { Int($0) })
+            let keys = page.texts("Key")
+            let sizes = page.texts("Size").compactMap { Int($0) }
             guard keys.count == sizes.count else { throw client.notS3Failure }
             objects += zip(keys, sizes).compactMap { key, size in name(of: key).map { ($0, size) } }
             guard page.text("IsTruncated") == "true" else { return objects }
@@ -134,7 +136,8 @@ package struct S3Folder: Sendable {
     package func abortUploads(_ namePrefix: String, where isAbandoned: (_ name: String) -> Bool) async throws {
         let answer = try await client.send(.init(method: .GET, query: [("uploads", ""), ("prefix", address.key(of: namePrefix))]))
         let page = XMLAnswer(body: answer.body)
-        let (keys, ids) = (page.texts("Key"), page.texts("UploadId"))
+        let keys = page.texts("Key")
+        let ids = page.texts("UploadId")
         guard keys.count == ids.count else { throw client.notS3Failure }
         for (key, id) in zip(keys, ids) where name(of: key).map(isAbandoned) == true { try await abort(id, of: key, attempts: 3) }
     }

@@ -45,7 +45,8 @@ package struct S3Settings: Sendable {
 
         let region = try (source.rawSetting("s3-region") ?? awsVariable("AWS_REGION") ?? awsVariable("AWS_DEFAULT_REGION"))?.parse(Self.region) ?? "us-east-1"
         let authorities = try source.read("s3-ca-file", SettingParser.file)
-        let (keyFile, tokenFile) = (try source.read("s3-credentials-file", SettingParser.file), try source.read("s3-web-identity-token-file", SettingParser.file))
+        let keyFile = try source.read("s3-credentials-file", SettingParser.file)
+        let tokenFile = try source.read("s3-web-identity-token-file", SettingParser.file)
         var role = source.rawSetting("s3-role-arn")
         let identity: ClientIdentity
         switch (keyFile, tokenFile) {
@@ -59,16 +60,20 @@ package struct S3Settings: Sendable {
                     description: "no credentials for S3: give s3-credentials-file, or s3-role-arn and s3-web-identity-token-file"
                         + (isForOtherServer ? "; the AWS_... variables do not count, because AWS_ENDPOINT_URL names another server" : ""))
             }
-            (identity, role) = (.webIdentity(tokenFile: file.text), role ?? awsVariable("AWS_ROLE_ARN"))
+            identity = .webIdentity(tokenFile: file.text)
+            role = role ?? awsVariable("AWS_ROLE_ARN")
         }
         if role == nil, case .webIdentity(let file) = identity {
             throw CommandFailure(description: "no role for the token in '\(file)': give s3-role-arn")
         }
-        let (sts, awsSTS) = (try source.read("s3-sts-endpoint-url", Self.endpoint), try Self.endpoint(of: "sts", in: region))
+        let sts = try source.read("s3-sts-endpoint-url", Self.endpoint)
+        let awsSTS = try Self.endpoint(of: "sts", in: region)
         var signIn = ClientSettings(endpoint: sts ?? endpoint ?? awsSTS, region: region, authoritiesFile: authorities, identity: identity)
         signIn.roleARN = try role?.parse(ClientSettings.roleARN)
         awsEndpoint = try Self.endpoint(of: "s3", in: region)
-        (self.endpoint, self.region, self.credentialSettings) = (endpoint, region, signIn)
+        self.endpoint = endpoint
+        self.region = region
+        self.credentialSettings = signIn
         tls = ClientTLS(authorities: authorities, advice: "name the store's certificate authority in s3-ca-file")
     }
 

@@ -24,7 +24,9 @@ package struct SecretSearch: Sendable {
     package var groupsByFolder = false
 
     package init(text: String = "", prefix: String = "", includesDeleted: Bool = false) {
-        (self.text, self.prefix, self.includesDeleted) = (text, prefix, includesDeleted)
+        self.text = text
+        self.prefix = prefix
+        self.includesDeleted = includesDeleted
     }
 
     fileprivate func writeSearchRequest(to json: inout JSONWriter) {

@@ -32,7 +32,10 @@ package struct ClientSettings: Sendable {
 
     /// Creates settings for a second server that a command calls with a separate profile.
     package init(endpoint: APIEndpoint, region: String, authoritiesFile: String?, identity: ClientIdentity) {
-        (self.endpoint, self.region, self.authoritiesFile, self.identity) = (endpoint, region, authoritiesFile, identity)
+        self.endpoint = endpoint
+        self.region = region
+        self.authoritiesFile = authoritiesFile
+        self.identity = identity
         sessionName = Self.defaultSessionName
     }
 

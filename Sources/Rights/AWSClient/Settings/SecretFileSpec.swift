@@ -44,7 +44,9 @@ package struct SecretFileSpec: Equatable, Sendable {
     /// Whether every class with any permission can read, the group has no more permissions than the owner, and others
     /// have no more than the group.
     private static func isTypicalMode(_ mode: mode_t) -> Bool {
-        let (owner, group, others) = (mode >> 6, (mode >> 3) & 7, mode & 7)
+        let owner = mode >> 6
+        let group = (mode >> 3) & 7
+        let others = mode & 7
         return [group, others].allSatisfy { $0 == 0 || $0 & 4 != 0 } && group & ~owner == 0 && others & ~group == 0
     }
 }

@@ -11,8 +11,10 @@ package struct WatchTargets: Sendable {
 
     package init(_ references: [ValueReference], prefixes: [String] = [], paths: [String] = []) {
         func ids(of kind: ValueReference.Kind) -> [String] { Set(references.filter { $0.source.kind == kind }.map(\.source.id)).sorted() }
-        (names, parameters) = (ids(of: .secret), ids(of: .parameter))
-        (self.prefixes, self.paths) = (Set(prefixes).sorted(), Set(paths).sorted())
+        names = ids(of: .secret)
+        parameters = ids(of: .parameter)
+        self.prefixes = Set(prefixes).sorted()
+        self.paths = Set(paths).sorted()
     }
 }
 
@@ -33,7 +35,10 @@ package struct SecretChange: Sendable {
     init?(_ entry: JSONValue, of kind: ValueReference.Kind) {
         func number(_ version: JSONValue?) -> String? { version?.integer(in: 1...Int.max).map { String($0) } }
         guard let name = entry["Name"]?.text, let arn = entry["ARN"]?.text else { return nil }
-        (self.kind, self.name, self.arn, time) = (kind, name, arn, entry.time("ChangedDate"))
+        self.kind = kind
+        self.name = name
+        self.arn = arn
+        time = entry.time("ChangedDate")
         versionID = kind == .secret ? entry["VersionId"]?.text : number(entry["Version"])
         isDeleted = if case .bool(true)? = entry["Deleted"] { true } else { false }
         var labels: [String: String] = [:]
@@ -61,7 +66,8 @@ package struct ChangePage: Sendable {
         guard let cursor = members["Cursor"]?.text else { return nil }
         let entries =
             members.list("Changes").map { SecretChange($0, of: .secret) } + members.list("ParameterChanges").map { SecretChange($0, of: .parameter) }
-        (self.cursor, changes) = (cursor, entries.compactMap { $0 })
+        self.cursor = cursor
+        changes = entries.compactMap { $0 }
         mustReadAgain = if case .bool(true)? = members["ReadAgain"] { true } else { false }
         guard changes.count == entries.count else { return nil }
     }

@@ -29,7 +29,8 @@ package struct SecretWatcher: Sendable {
         _ targets: WatchTargets, settings: ClientSettings, nodes: Failover, pollInterval: Swift.Duration, logger: Logger?,
         credentials: (@Sendable () -> AccessCredentials?)? = nil
     ) {
-        (self.pollInterval, self.logger) = (pollInterval, logger)
+        self.pollInterval = pollInterval
+        self.logger = logger
         watch = WatchClient(targets, after: nil, settings: settings, nodes: nodes, logger: logger, credentials: credentials)
     }
 
@@ -57,7 +58,8 @@ package struct SecretWatcher: Sendable {
         do throws(ClientFailure) {
             let page = try await watch.next()
             if failure != nil { logger?.notice("watching for changes") }
-            (failure, retry) = (nil, RetrySchedule(due: .now))
+            failure = nil
+            retry = RetrySchedule(due: .now)
             return page
         } catch {
             if !Task.isCancelled, failure == nil || failure?.code != error.code { report(error) }

@@ -32,7 +32,11 @@ package struct WatchClient: Sendable {
         _ targets: WatchTargets, after cursor: String?, settings: ClientSettings, nodes: Failover, logger: Logger?,
         credentials: (@Sendable () -> AccessCredentials?)? = nil
     ) {
-        (self.targets, self.cursor, self.settings, self.nodes, self.logger) = (targets, cursor, settings, nodes, logger)
+        self.targets = targets
+        self.cursor = cursor
+        self.settings = settings
+        self.nodes = nodes
+        self.logger = logger
         credentialsProvider = credentials
     }
 
@@ -46,17 +50,20 @@ package struct WatchClient: Sendable {
         let page = try await nodes.send(logger: logger) { (endpoint: APIEndpoint) async throws(ClientFailure) -> ChangePage in
             do throws(ClientFailure) { return try await fetchPage(endpoint, as: credentials) } catch {
                 await connection?.close()
-                (connection, isNodeAnswering) = (nil, false)
+                connection = nil
+                isNodeAnswering = false
                 if !error.isRetryable { cachedCredentials = nil }
                 throw error
             }
         }
-        (cursor, isNodeAnswering) = (page.cursor, true)
+        cursor = page.cursor
+        isNodeAnswering = true
         return page
     }
 
     private mutating func fetchPage(_ endpoint: APIEndpoint, as credentials: AccessCredentials) async throws(ClientFailure) -> ChangePage {
-        let (wait, start) = (isNodeAnswering ? Self.waitSeconds : 0, ContinuousClock.now)
+        let wait = isNodeAnswering ? Self.waitSeconds : 0
+        let start = ContinuousClock.now
         let answer = try await call(on: try await connect(to: endpoint), as: credentials, waitSeconds: wait)
         guard answer.status < 500, !answer.isThrottled else { throw ClientFailure(busy: endpoint, refusal: answer.refusal) }
         guard let page = ChangePage(try answer.accepted()) else { throw ClientFailure("the answer of \(endpoint.url) is no list of changes") }

@@ -31,7 +31,8 @@ extension Principal {
     /// - Returns: Nil if the bytes were not produced by ``encode()``.
     package static func decode(_ bytes: [UInt8], partition: String) -> Principal? {
         try? ByteReader.decode(bytes.span.bytes) { reader throws(DecodingFailure) -> Principal in
-            let (account, accessKeyID) = (try reader.text(), try reader.text())
+            let account = try reader.text()
+            let accessKeyID = try reader.text()
             guard let tag = KindTag(rawValue: try reader.number()) else { throw .unknownValue }
             let kind: Kind
             switch tag {

@@ -50,7 +50,10 @@ package struct Session: Hashable, Sendable {
         package var number: UInt64
         package var nonce: UInt64
 
-        package init(account: String, number: UInt64, nonce: UInt64) { (self.account, self.number, self.nonce) = (account, number, nonce) }
+        package init(account: String, number: UInt64, nonce: UInt64) { 
+        self.account = account
+        self.number = number
+        self.nonce = nonce }
     }
 
     /// A person's sign-in through the company's identity provider.
@@ -66,7 +69,11 @@ package struct Session: Hashable, Sendable {
         package var endsAt: Int64
 
         package init(id: [UInt8], account: String, person: String, hasSecondFactor: Bool, endsAt: Int64) {
-            (self.id, self.account, self.person, self.hasSecondFactor, self.endsAt) = (id, account, person, hasSecondFactor, endsAt)
+            self.id = id
+            self.account = account
+            self.person = person
+            self.hasSecondFactor = hasSecondFactor
+            self.endsAt = endsAt
         }
     }
 

@@ -30,7 +30,8 @@ struct JSONWebKey {
         let members: [(name: String, text: String)]
         switch value["kty"]?.text {
         case "RSA":
-            let (modulus, exponent) = (try Self.number("n", of: value), try Self.number("e", of: value))
+            let modulus = try Self.number("n", of: value)
+            let exponent = try Self.number("e", of: value)
             guard let key = VerifyingKey(modulus: modulus, exponent: exponent) else {
                 throw UnusableKeyError(reason: "'n' and 'e' are not an RSA key of 2048 to 8192 bits")
             }
@@ -40,14 +41,16 @@ struct JSONWebKey {
             guard let name = value["crv"]?.text, let curve = Self.curves[name] else {
                 throw UnusableKeyError(reason: "its 'crv' is not P-256, P-384 or P-521")
             }
-            let (x, y) = (try Self.number("x", of: value), try Self.number("y", of: value))
+            let x = try Self.number("x", of: value)
+            let y = try Self.number("y", of: value)
             guard let key = VerifyingKey(curve: curve, x: x, y: y) else { throw UnusableKeyError(reason: "'x' and 'y' are not a point on \(name)") }
             verifying = key
             members = [("kty", "EC"), ("crv", name), ("x", Base64URL.encode(x)), ("y", Base64URL.encode(y))]
         case "OKP": throw UnusableKeyError(reason: "Ed25519 and other 'OKP' keys are not supported, only RSA and ECDSA")
         default: throw UnusableKeyError(reason: "its 'kty' is neither RSA nor EC")
         }
-        (self.id, self.verifyingKey) = (id, verifying)
+        self.id = id
+        self.verifyingKey = verifying
         // None of these values needs JSON escaping.
         text = "{\"kid\":\"\(id)\"" + members.map { ",\"\($0.name)\":\"\($0.text)\"" }.joined() + "}"
     }

@@ -99,7 +99,9 @@ package struct WebIdentityToken: Sendable {
             guard let seconds else { throw .malformedTime }
             return seconds
         }
-        let (issuedAt, expiresAt, validFrom) = (try seconds("iat"), try seconds("exp"), try seconds("nbf"))
+        let issuedAt = try seconds("iat")
+        let expiresAt = try seconds("exp")
+        let validFrom = try seconds("nbf")
         if let expiresAt, expiresAt <= now - clockSkewSeconds { throw .expired(now: now, expiresAt: expiresAt) }
         if let validFrom, validFrom > now + clockSkewSeconds { throw .notYetValid(now: now, validFrom: validFrom) }
         if let issuedAt, issuedAt > now + clockSkewSeconds { throw .issuedInFuture(issuedAt) }

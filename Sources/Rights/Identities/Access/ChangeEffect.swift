@@ -27,7 +27,8 @@ extension AccountIdentities {
             return (after as? PolicyRecord).map { containsDeny(policy: $0.id) } == true ? .mayRevoke : .grants
         }
         if let before = before as? UserRecord, let after = after as? UserRecord, before.accessKeys != after.accessKeys {
-            let (activeBefore, activeAfter) = (before.accessKeys.count { $0.isActive }, after.accessKeys.count { $0.isActive })
+            let activeBefore = before.accessKeys.count { $0.isActive }
+            let activeAfter = after.accessKeys.count { $0.isActive }
             return activeAfter > activeBefore ? .grants : activeAfter < activeBefore ? .endsCredential : .mayRevoke
         }
         if let before = before as? any PolicyHolding, let after = after as? any PolicyHolding, onlyAddsAllows(from: before, to: after) {

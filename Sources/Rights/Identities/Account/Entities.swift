@@ -86,7 +86,8 @@ extension AccountIdentities {
         switch record {
         case let record as UserRecord: entity = .user(user(record), groups: record.groups.compactMap { groups[id: $0]?.name }.sorted())
         case let record as RoleRecord:
-            let (role, profiles) = (self.role(record), instanceProfiles.all.filter { $0.role == record.id })
+            let role = self.role(record)
+            let profiles = instanceProfiles.all.filter { $0.role == record.id }
             entity = .role(role, profiles: profiles.map { InstanceProfile(identity: identity($0), role: role, tags: $0.tags) })
         case let record as PolicyRecord: entity = .policy(policy(record), versions: record.versions.reversed().map { version($0, of: record) })
         default: entity = .group(identity(record))

@@ -4,9 +4,12 @@ enum Base32 {
     private static let bitsPerDigit = 5
 
     static func encode(_ bytes: some Sequence<UInt8>) -> String {
-        var (text, bits, bitCount): ([UInt8], UInt32, Int) = ([], 0, 0)
+        var text: [UInt8] = []
+        var bits: UInt32 = 0
+        var bitCount: Int = 0
         for byte in bytes {
-            (bits, bitCount) = (bits << 8 | UInt32(byte), bitCount + 8)
+            bits = bits << 8 | UInt32(byte)
+            bitCount += 8
             while bitCount >= bitsPerDigit {
                 bitCount -= bitsPerDigit
                 text.append(digits[Int(bits >> UInt32(bitCount) & 31)])
@@ -18,7 +21,9 @@ enum Base32 {
 
     /// - Returns: The complete bytes that the digits encode, or nil if the text contains any other character.
     static func decode(_ text: some Sequence<UInt8>) -> [UInt8]? {
-        var (bytes, bits, bitCount): ([UInt8], UInt32, Int) = ([], 0, 0)
+        var bytes: [UInt8] = []
+        var bits: UInt32 = 0
+        var bitCount: Int = 0
         for character in text {
             let digit: UInt8
             switch character {
@@ -26,7 +31,8 @@ enum Base32 {
             case UInt8(ascii: "2")...UInt8(ascii: "7"): digit = character - UInt8(ascii: "2") + 26
             default: return nil
             }
-            (bits, bitCount) = (bits << UInt32(bitsPerDigit) | UInt32(digit), bitCount + bitsPerDigit)
+            bits = bits << UInt32(bitsPerDigit) | UInt32(digit)
+            bitCount += bitsPerDigit
             guard bitCount >= 8 else { continue }
             bitCount -= 8
             bytes.append(UInt8(truncatingIfNeeded: bits >> UInt32(bitCount)))

@@ -7,7 +7,8 @@ extension AccountIdentities {
         var policies = record.inlinePolicies.filter { $0.name != name }
         policies.append(policy)
 
-        let (kind, documents) = (type(of: record), policies.map(\.document))
+        let kind = type(of: record)
+        let documents = policies.map(\.document)
         guard documents.reduce(0, { $0 + $1.characterCount }) <= kind.inlinePolicySizeMax else {
             throw IdentityFailure(.limitExceeded, "Maximum policy size of \(kind.inlinePolicySizeMax) bytes exceeded for \(kind.kindName) \(record.name)")
         }

@@ -51,7 +51,8 @@ extension AccountIdentities {
         _ request: PageRequest, scope: PolicyScope = .all, pathPrefix: String = "/", onlyAttached: Bool = false, usage: PolicyUsage? = nil
     ) -> Page<ManagedPolicy> {
         func matchesFilter(_ record: PolicyRecord) -> Bool {
-            let (isAttached, isBoundary) = (isReferenced(.attachment(record.id)), isReferenced(.boundary(record.id)))
+            let isAttached = isReferenced(.attachment(record.id))
+            let isBoundary = isReferenced(.boundary(record.id))
             let isWanted =
                 switch usage {
                 case .permissions: isAttached

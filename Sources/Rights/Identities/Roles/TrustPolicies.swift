@@ -76,6 +76,8 @@ package struct ExposedRole: Sendable {
     package init?(row content: [UInt8]) {
         guard let record = RowCoding.decode(RoleRecord.self, content), let exposure = try? record.trustPolicy.policy(for: .trust).trustExposure
         else { return nil }
-        (name, path, self.exposure) = (record.name, record.path, exposure)
+        name = record.name
+        path = record.path
+        self.exposure = exposure
     }
 }

@@ -8,7 +8,10 @@ struct SimulationEvaluator: Sendable {
         let policy: Policy
         private let ranges: [StatementRange]
 
-        init(_ name: String, _ policy: Policy, text: String) { (self.name, self.policy, ranges) = (name, policy, StatementRange.all(in: text)) }
+        init(_ name: String, _ policy: Policy, text: String) { 
+        self.name = name
+        self.policy = policy
+        ranges = StatementRange.all(in: text) }
 
         func statement(_ number: Int) -> SimulationResult.Statement {
             SimulationResult.Statement(policy: name, range: ranges.indices.contains(number) ? ranges[number] : nil)
@@ -166,7 +169,8 @@ struct SimulatedPrincipal {
         guard let holder = holders.first, account.arn(of: holder) == arn else {
             throw IdentityFailure(.noSuchEntity, "Unable to retrieve specified IAM entity.")
         }
-        (self.arn, id) = (arn, holder.id)
+        self.arn = arn
+        id = holder.id
         contextValues["aws:principalarn"] = .text(arn)
         contextValues["aws:principalaccount"] = .text(account.account)
         for tag in account.tags(ofPrincipal: holder.id) { contextValues["aws:principaltag/\(tag.key.lowercased())"] = .text(tag.value) }

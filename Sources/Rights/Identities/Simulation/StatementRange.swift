@@ -15,9 +15,12 @@ package struct StatementRange: Hashable, Sendable {
     ///   object.
     static func all(in document: String) -> [StatementRange] {
         var ranges: [StatementRange] = []
-        var (position, start) = (Position(), Position())
-        var (depth, statementDepth) = (0, 0)
-        var (isInString, isEscaped) = (false, false)
+        var position = Position()
+        var start = Position()
+        var depth = 0
+        var statementDepth = 0
+        var isInString = false
+        var isEscaped = false
         for scalar in document.unicodeScalars {
             position = scalar == "\n" ? Position(line: position.line + 1) : Position(line: position.line, column: position.column + 1)
             if isInString {
@@ -29,7 +32,9 @@ package struct StatementRange: Hashable, Sendable {
             case "\"": isInString = true
             case "{", "[":
                 depth += 1
-                if depth == 2 { (start, statementDepth) = (position, scalar == "[" ? 3 : 2) }
+                if depth == 2 { 
+                start = position
+                statementDepth = scalar == "[" ? 3 : 2 }
             case "}", "]":
                 if depth == statementDepth {
                     ranges.append(StatementRange(start: start, end: position))

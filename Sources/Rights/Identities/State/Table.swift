@@ -74,7 +74,8 @@ struct Table<Record: IdentityRecord>: Sendable {
         let (chunk, row) = position { $0 < new.sortKey }
         chunks[chunk].insert(new, at: row)
         guard chunks[chunk].count > Self.chunkRowCountMax else { return }
-        let (rows, half) = (chunks[chunk], Self.chunkRowCountMax / 2)
+        let rows = chunks[chunk]
+        let half = Self.chunkRowCountMax / 2
         chunks.replaceSubrange(chunk...chunk, with: [Array(rows[..<half]), Array(rows[half...])])
     }
 
@@ -101,7 +102,8 @@ struct Table<Record: IdentityRecord>: Sendable {
 
     /// Returns the first index below `count` for which `isBefore` is false, or `count` if there is none.
     private static func partitionPoint(_ count: Int, _ isBefore: (Int) -> Bool) -> Int {
-        var (low, high) = (0, count)
+        var low = 0
+        var high = count
         while low < high {
             let middle = (low + high) / 2
             if isBefore(middle) { low = middle + 1 } else { high = middle }

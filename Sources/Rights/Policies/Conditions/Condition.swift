@@ -21,8 +21,13 @@ final class Condition: Sendable {
         text: String, comparison: ConditionOperator, key: ConditionKey, values: ConditionValues, lowercasedValues: ConditionValues?, originalValues: [String],
         isInDeny: Bool, use: PolicyUse
     ) {
-        (self.text, self.comparison, self.key, self.originalValues) = (text, comparison, key, originalValues)
-        (self.values, self.lowercasedValues, self.isInDeny) = (values, lowercasedValues, isInDeny)
+        self.text = text
+        self.comparison = comparison
+        self.key = key
+        self.originalValues = originalValues
+        self.values = values
+        self.lowercasedValues = lowercasedValues
+        self.isInDeny = isInDeny
         let isClaim = if case .other(let name) = key { use == .trust || !key.hasServicePrefix || name.hasSuffix(":groups") } else { false }
         searchesLists = isInDeny && isClaim
         isProviderKey = key == .known(.federatedProvider)

@@ -11,7 +11,8 @@ struct Network: Hashable, Sendable {
     ///   allocating.
     init?(_ text: String) {
         let bytes = text.utf8.span
-        var (end, isV4) = (bytes.count, true)
+        var end = bytes.count
+        var isV4 = true
         for position in 0..<bytes.count {
             if bytes[position] == UInt8(ascii: "/") { end = min(end, position) }
             if bytes[position] == UInt8(ascii: ":") { isV4 = false }
@@ -41,11 +42,16 @@ struct Network: Hashable, Sendable {
     func contains(_ other: Network) -> Bool { isV4 == other.isV4 && (address ^ other.address) >> (Self.addressBits - prefixBits) == 0 }
 
     private static func parseIPv4(_ text: Span<UInt8>) -> UInt32? {
-        var (address, byte, digits, dots): (UInt32, UInt32, Int, Int) = (0, 0, 0, 0)
+        var address: UInt32 = 0
+        var byte: UInt32 = 0
+        var digits: Int = 0
+        var dots: Int = 0
         for position in 0..<text.count {
             if text[position] == UInt8(ascii: "."), digits > 0, dots < 3 {
                 address = address << 8 | byte
-                (byte, digits, dots) = (0, 0, dots + 1)
+                byte = 0
+                digits = 0
+                dots += 1
                 continue
             }
             // Reject leading zeros, which some parsers read as octal.
@@ -59,13 +65,16 @@ struct Network: Hashable, Sendable {
 
     private static func parseIPv6(_ text: Span<UInt8>) -> UInt128? {
         /// `back` accumulates groups. At `::`, the groups so far move to `front`.
-        var (front, back): ((bits: UInt128, count: Int)?, (bits: UInt128, count: Int)) = (nil, (0, 0))
+        var front: (bits: UInt128, count: Int)? = nil
+        var back: (bits: UInt128, count: Int) = (0, 0)
         var position = 0
         while position < text.count {
             if text[position] == UInt8(ascii: ":") {
                 let isGap = position + 1 < text.count && text[position + 1] == UInt8(ascii: ":")
                 guard isGap ? front == nil : position > 0 && position + 1 < text.count else { return nil }
-                if isGap { (front, back) = (back, (0, 0)) }
+                if isGap { 
+                front = back
+                back = (0, 0) }
                 position += isGap ? 2 : 1
             }
             var end = position

@@ -54,7 +54,8 @@ extension CallerPolicies {
     }
 
     private func conditionalAccess(among candidates: [Candidate], _ decide: ([Candidate]) -> Decision) -> ConditionalAccess {
-        let (fixed, conditional) = (candidates.filter(\.conditions.isEmpty), candidates.filter { !$0.conditions.isEmpty })
+        let fixed = candidates.filter(\.conditions.isEmpty)
+        let conditional = candidates.filter { !$0.conditions.isEmpty }
         let allows = conditional.filter { $0.stripped.isAllow && $0.applies }
         let best = decide(fixed + allows)
         var access = ConditionalAccess(isPossible: best.isAllowed, isForbidden: best.isForbidden)
@@ -131,7 +132,9 @@ extension Statement {
             unknownLookupCount += 1
             return nil
         }
-        var (resources, kept, leftOut) = (resources, [Condition](), [String]())
+        var resources = resources
+        var kept = [Condition]()
+        var leftOut = [String]()
         _ = selects(resource, value, steps)
         if unknownLookupCount > 0 {
             leftOut.append("the variables in the statement's resources \(isAllow ? "select" : "do not select") this resource")

@@ -32,7 +32,8 @@ struct PrefixTable: Sendable {
     func longestPrefix(of text: Span<UInt8>, in section: Range<Int>) -> Int? {
         let bytes = bytes.span
         // Find the first entry that sorts after `text`.
-        var (low, high) = (section.lowerBound, section.upperBound)
+        var low = section.lowerBound
+        var high = section.upperBound
         while low < high {
             let middle = (low + high) / 2
             if text.isOrdered(before: bytes.extracting(range(middle))) { high = middle } else { low = middle + 1 }

@@ -28,7 +28,8 @@ extension Policy {
 
     private func exposures(by statement: Statement) -> [TrustExposure] {
         var found: [TrustExposure] = []
-        let (principals, conditions) = (statement.principals?.entries ?? [], statement.conditions)
+        let principals = statement.principals?.entries ?? []
+        let conditions = statement.conditions
         if principals.contains(.everyone), !conditions.contains(where: \.keepsPublicTokensOut) {
             if isOpen(statement, to: PolicyReader.assumeRoleWithWebIdentity) { found.append(.allIssuers) }
             if isOpen(statement, to: PolicyReader.assumeRole), !conditions.contains(where: \.pinsCaller) { found.append(.allAccounts) }

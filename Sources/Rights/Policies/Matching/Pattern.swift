@@ -55,7 +55,8 @@ struct Pattern: Hashable, Sendable {
     func matches(_ text: Span<UInt8>, _ context: RequestContext, _ steps: StepBudget) -> Bool {
         guard steps.take(1) else { return false }
         // Compare the part before the first wildcard in place, so that typical variables need no allocation.
-        var (start, position) = (0, 0)
+        var start = 0
+        var position = 0
         for variable in variables.prefix(leadingVariableCount) {
             let literal = bytes.span.extracting(start..<variable.position)
             guard text.extracting(position...).begins(with: literal), let value = variable.value(context) else { return false }

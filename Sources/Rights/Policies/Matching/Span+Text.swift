@@ -66,7 +66,8 @@ extension Span<UInt8> {
     /// Compares case-insensitively. Pure ASCII text is compared in place.
     func isSameIgnoringCase(as other: Span<UInt8>, _ steps: StepBudget? = nil) -> Bool {
         for position in 0..<Swift.min(count, other.count) {
-            let (left, right) = (self[position], other[position])
+            let left = self[position]
+            let right = other[position]
             // Non-ASCII letters may change byte length when their case changes.
             guard left | right < 0x80 else {
                 guard steps?.take(16 * (count + other.count)) ?? true else { return false }

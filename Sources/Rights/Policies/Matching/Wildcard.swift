@@ -44,7 +44,8 @@ enum Wildcard {
     private static func end(of part: Range<Int>, in pattern: Span<UInt8>, at position: Int, of text: Span<UInt8>) -> Int? {
         let common = byteCountInCommon(pattern.extracting(part.lowerBound...), text.extracting(position...), countMax: part.count)
         guard let common else { return nil }
-        var (next, position) = (part.lowerBound + common, position + common)
+        var next = part.lowerBound + common
+        var position = position + common
         while next < part.upperBound {
             guard position < text.count, pattern[next] == text[position] || pattern[next] == anyCharacter else { return nil }
             position = pattern[next] == anyCharacter ? text.characterEnd(position) : position + 1
@@ -58,7 +59,8 @@ enum Wildcard {
     /// - Returns: The number of bytes that matched, after which the caller must compare byte by byte; nil on a definite
     ///   mismatch.
     private static func byteCountInCommon(_ pattern: Span<UInt8>, _ text: Span<UInt8>, countMax: Int) -> Int? {
-        let (highBits, ones): (UInt64, UInt64) = (0x8080_8080_8080_8080, 0xFEFE_FEFE_FEFE_FEFE)
+        let highBits: UInt64 = 0x8080_8080_8080_8080
+        let ones: UInt64 = 0xFEFE_FEFE_FEFE_FEFE
         return pattern.withUnsafeBytes { pattern in
             text.withUnsafeBytes { text in
                 var position = 0

@@ -95,7 +95,8 @@ package struct PolicyError: Error, Equatable, Sendable {
 extension PolicyError.Location {
     /// - Parameter offset: A byte offset. The resulting column counts characters.
     init(offset: Int, in document: String) {
-        var (line, column) = (1, 1)
+        var line = 1
+        var column = 1
         for byte in document.utf8.prefix(offset) where !UTF8.isContinuation(byte) {
             (line, column) = byte == UInt8(ascii: "\n") ? (line + 1, 1) : (line, column + 1)
         }

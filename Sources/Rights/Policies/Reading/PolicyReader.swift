@@ -32,7 +32,8 @@ struct PolicyReader {
 
     func failure(_ rule: PolicyError.Rule, _ offendingText: String? = nil) -> PolicyError {
         var error = PolicyError(rule, in: use)
-        (error.location, error.offendingText) = (location, offendingText.map { Self.excerpt($0[...]) })
+        error.location = location
+        error.offendingText = offendingText.map { Self.excerpt($0[...]) }
         return error
     }
 

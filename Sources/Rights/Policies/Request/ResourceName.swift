@@ -15,7 +15,8 @@ package struct ResourceName: Hashable, Sendable {
     package init?(arn: String, owner: String? = nil) {
         let bytes = arn.utf8.span
         guard let headCount = bytes.lastARNFieldOffset, bytes.begins(with: "arn:".utf8.span) else { return nil }
-        var (accountStart, hasCapitals) = (0, false)
+        var accountStart = 0
+        var hasCapitals = false
         for position in 0..<headCount - 1 {
             if bytes[position] == UInt8(ascii: ":") { accountStart = position + 1 }
             if PolicyASCII.lowerCased(bytes[position]) != bytes[position] { hasCapitals = true }

@@ -91,10 +91,13 @@ extension ChainReader {
         return try opened.read(linkByteCount + CopyBatch.byteCountMax).withUnsafeBytes { read in
             guard read.count > linkByteCount, AuditID(read) == position.head.link else { return nil }
             let bytes = read.part(from: linkByteCount)
-            var (head, offset, last) = (position.head, 0, RecordFrame?.none)
+            var head = position.head
+            var offset = 0
+            var last = RecordFrame?.none
             while head.count < file.last, let (record, link) = RecordFrame.parts(of: bytes.part(from: offset)) {
                 last = RecordFrame(head: ChainHead(count: head.count + 1, link: link), previous: head.link, record: record)
-                (head, offset) = (ChainHead(count: head.count + 1, link: link), offset + record.count + RecordFrame.overheadByteCount)
+                head = ChainHead(count: head.count + 1, link: link)
+                offset = offset + record.count + RecordFrame.overheadByteCount
             }
             guard let last, last.hasValidLink(directory.key) else { return nil }
             let content = CopyBatch.Content.frames(
@@ -105,12 +108,14 @@ extension ChainReader {
     }
 
     private func frames(of file: TrailFile, after known: ChainHead) throws -> Part? {
-        let (content, key) = (try directory.content(of: file), directory.key)
+        let content = try directory.content(of: file)
+        let key = directory.key
         return content.bytes.withUnsafeBytes { bytes in
             content.withReadableFrames(key) { frames, _ in
                 let wanted = frames.drop { $0.head.count <= known.count || $0.head.count < first }
                 guard let start = wanted.firstIndex(where: { $0.hasValidLink(key) }) else { return nil }
-                let (head, offset) = (frames[start].start, frames[start].range(in: bytes).lowerBound)
+                let head = frames[start].start
+                let offset = frames[start].range(in: bytes).lowerBound
                 guard head.count > known.count || head == known else { return (.divergence, []) }
                 let run = (start..<frames.count).prefix { index in
                     frames[index].head.count - head.count == index - start + 1

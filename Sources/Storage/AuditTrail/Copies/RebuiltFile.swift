@@ -19,11 +19,15 @@ package struct RebuiltFile: Sendable {
     fileprivate let directory: TrailDirectory
 
     package init(of chain: ChainReader, after start: ChainHead) {
-        (first, head, bytes, directory) = (start.count + 1, start, FileContent.header(after: start), chain.directory)
+        first = start.count + 1
+        head = start
+        bytes = FileContent.header(after: start)
+        directory = chain.directory
     }
 
     package mutating func add(_ entry: AuditEntry) -> Outcome {
-        var (record, frame) = ([UInt8](), [UInt8]())
+        var record = [UInt8]()
+        var frame = [UInt8]()
         entry.record.write(to: &record)
         let next = record.withUnsafeBytes { RecordFrame.write($0.part(from: 4), after: head, directory.key, to: &frame) }
         guard next == entry.head else { return .hashMismatch }
@@ -71,7 +75,9 @@ extension Trail {
 
 extension TrailCopy {
     /// Makes the next batch start a new file.
-    package func closeNewestFile() { filesLock.withLock { _ in state.withLock { ($0.open, $0.needsPacking) = (nil, true) } } }
+    package func closeNewestFile() { filesLock.withLock { _ in state.withLock { 
+    $0.open = nil
+    $0.needsPacking = true } } }
 
     /// Replaces a damaged file, which must not be the open one. Returns the name under which the damaged file is kept.
     package func install(_ file: RebuiltFile) throws -> String? {

@@ -8,7 +8,9 @@ package struct ChainID: Hashable, Codable, Sendable {
     /// copies still have.
     package let branch: UInt64?
 
-    package init(node: UInt64, branch: UInt64? = nil) { (self.node, self.branch) = (node, branch) }
+    package init(node: UInt64, branch: UInt64? = nil) { 
+    self.node = node
+    self.branch = branch }
 
     /// Derives the branch number from a record's hash, so that all holders agree on it. It is far above any node ID.
     init(node: UInt64, branchAt record: ChainHead) { self.init(node: node, branch: record.link.high >> 2 | 1 << 62) }
@@ -39,8 +41,12 @@ package struct StoredChain: Equatable, Codable, Sendable {
     package let contradictsAnchor: Bool
 
     package init(_ chain: ChainID, holder: UInt64, first: UInt64, head: ChainHead, lastTime: Int64? = nil, contradictsAnchor: Bool = false) {
-        (self.chain, self.holder, self.first, self.head) = (chain, holder, first, head)
-        (self.lastTime, self.contradictsAnchor) = (lastTime, contradictsAnchor)
+        self.chain = chain
+        self.holder = holder
+        self.first = first
+        self.head = head
+        self.lastTime = lastTime
+        self.contradictsAnchor = contradictsAnchor
     }
 
     package var isOriginal: Bool { holder == chain.node && chain.branch == nil }

@@ -72,12 +72,15 @@ private struct PrunePlan {
     private var reason = ""
 
     init(_ copy: TrailCopy, isExact: Bool) throws {
-        let (reader, directory) = (copy.reader, copy.directory)
+        let reader = copy.reader
+        let directory = copy.directory
         // Includes files before the mark's first record, which a crash may have left.
         files = try directory.files(through: reader.head.count).map { file in
             (file, try directory.packedByteCount(of: file).map { isExact ? try directory.summary(of: file)?.fileByteCount ?? 0 : $0 })
         }[...]
-        (self.copy, head, byteCount) = (copy, reader.head, files.reduce(0) { $0 + ($1.byteCount ?? 0) })
+        self.copy = copy
+        head = reader.head
+        byteCount = files.reduce(0) { $0 + ($1.byteCount ?? 0) }
     }
 
     /// The oldest remaining file, if it may be deleted.
@@ -86,7 +89,8 @@ private struct PrunePlan {
     mutating func drop(for reason: String) {
         let (file, count) = files.removeFirst()
         filesToDelete.append(file)
-        (byteCount, self.reason) = (byteCount - (count ?? 0), reason)
+        byteCount = byteCount - (count ?? 0)
+        self.reason = reason
     }
 
     func delete(_ announce: (ChainID, ClosedRange<UInt64>, String) -> Void) throws {

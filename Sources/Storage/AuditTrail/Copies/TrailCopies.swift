@@ -19,7 +19,9 @@ package final class TrailCopies: Sendable {
     /// Performs no I/O.
     ///
     /// - Parameter key: Returns the HMAC key of a node's chain.
-    package init(path: String, key: @escaping @Sendable (UInt64) -> HMACKey) { (self.path, self.key) = (path, key) }
+    package init(path: String, key: @escaping @Sendable (UInt64) -> HMACKey) { 
+    self.path = path
+    self.key = key }
 
     package var all: [TrailCopy] { copies.withLock { Array($0.values) } }
     package subscript(chain: ChainID) -> TrailCopy? { copies.withLock { $0[chain] } }
@@ -52,7 +54,9 @@ package final class TrailCopies: Sendable {
     /// - Returns: The free bytes on its file system, and whether `other` is on the same file system.
     package func prepare(beside other: String) throws -> (freeByteCount: Int, isShared: Bool) {
         if access(path, F_OK) != 0 { _ = try DurableFile.makeDirectory(path) }
-        var (space, own, otherStatus) = (statvfs(), stat(), stat())
+        var space = statvfs()
+        var own = stat()
+        var otherStatus = stat()
         guard statvfs(path, &space) == 0, stat(path, &own) == 0 else { throw FileFailure(operation: .open, path: path, errno: errno) }
         return (Int(space.f_bavail) * Int(space.f_frsize), stat(other, &otherStatus) != 0 || own.st_dev == otherStatus.st_dev)
     }
@@ -66,10 +70,14 @@ package final class TrailCopies: Sendable {
     /// - Returns: The branch, or nil if there were no later records.
     package func branch(_ copy: TrailCopy, after common: ChainHead?) throws -> TrailCopy? {
         try copy.filesLock.withLock { _ in
-            let (reader, directory) = (copy.reader, copy.directory)
+            let reader = copy.reader
+            let directory = copy.directory
             let first = max(reader.first, (common?.count ?? 0) + 1)
             let files = try reader.files().filter { $0.last >= first }
-            copy.state.withLock { ($0.open, $0.place, $0.needsPacking) = (nil, nil, true) }
+            copy.state.withLock { 
+            $0.open = nil
+            $0.place = nil
+            $0.needsPacking = true }
             let branch = first > reader.head.count || files.isEmpty ? nil : try saveAsBranch(files, from: first, of: copy)
             for file in files.reversed() {
                 if let common, file.first <= common.count {
@@ -78,8 +86,12 @@ package final class TrailCopies: Sendable {
                     for fileExtension in TrailDirectory.fileExtensions { try DurableFile.remove(directory.path(file.first, fileExtension)) }
                 }
             }
-            copy.state.withLock { ($0.head, $0.contradictsAnchor) = (common ?? .empty, false) }
-            try copy.updateMark { ($0.first, $0.accepted) = (min($0.first, (common?.count ?? 0) + 1), $0.accepted.filter { $0 < first }) }
+            copy.state.withLock { 
+            $0.head = common ?? .empty
+            $0.contradictsAnchor = false }
+            try copy.updateMark { 
+            $0.first = min($0.first, (common?.count ?? 0) + 1)
+            $0.accepted = $0.accepted.filter { $0 < first } }
             try copy.readLastTime()
             restored.withLock { $0 = $0.filter { $0.key.node != copy.chain.node } }
             return branch
@@ -87,7 +99,8 @@ package final class TrailCopies: Sendable {
     }
 
     private func saveAsBranch(_ files: [TrailFile], from first: UInt64, of copy: TrailCopy) throws -> TrailCopy {
-        let (reader, node) = (copy.reader, copy.chain.node)
+        let reader = copy.reader
+        let node = copy.chain.node
         var chain = ChainID(node: node, branchAt: try reader.head(at: first) ?? reader.head)
         if let other = self[chain] {
             // The same branch was already received from another holder, or a crash interrupted the last attempt.

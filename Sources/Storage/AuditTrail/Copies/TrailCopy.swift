@@ -38,10 +38,13 @@ package final class TrailCopy: Sendable {
 
     /// - Parameter anchored: See ``TrailDirectory/recover(anchored:)``.
     init(_ chain: ChainID, path: String, key: HMACKey, anchored: UInt64) throws {
-        (self.chain, directory) = (chain, TrailDirectory(path: path, key: key))
+        self.chain = chain
+        directory = TrailDirectory(path: path, key: key)
         let (found, _) = try directory.recover(anchored: anchored)
         let mark = try CopyMetadata.read(in: directory) ?? CopyMetadata(first: try directory.files(through: .max).first?.first ?? 1)
-        state.withLock { ($0.mark, $0.head) = (mark, found.count >= mark.first ? found : mark.head) }
+        state.withLock { 
+        $0.mark = mark
+        $0.head = found.count >= mark.first ? found : mark.head }
         try readLastTime()
     }
 
@@ -58,7 +61,8 @@ package final class TrailCopy: Sendable {
     }
 
     func readLastTime() throws {
-        var (query, time) = (AuditQuery(), Int64?.none)
+        var query = AuditQuery()
+        var time = Int64?.none
         query.isNewestFirst = true
         var step = ScanEnd(next: .max)
         while time == nil, !step.isLast {
@@ -87,7 +91,10 @@ package final class TrailCopy: Sendable {
                     let time = timeOfLastRecord(in: batch.bytes, at: lastOffset, from: start, to: end)
                 else { throw Refusal.notAuthentic }
                 try append(batch.bytes, after: start, beginsFile: beginsFile || start != before.head)
-                state.withLock { ($0.head, $0.lastTime, $0.place) = (end, time, place) }
+                state.withLock { 
+                $0.head = end
+                $0.lastTime = time
+                $0.place = place }
             }
         }
     }
@@ -148,7 +155,12 @@ package final class TrailCopy: Sendable {
             else { throw Refusal.notAuthentic }
             try directory.put(packed, as: "packed", first: file.first)
         }
-        state.withLock { ($0.head, $0.lastTime, $0.open, $0.place, $0.needsPacking) = (end, time, nil, nil, true) }
+        state.withLock { 
+        $0.head = end
+        $0.lastTime = time
+        $0.open = nil
+        $0.place = nil
+        $0.needsPacking = true }
     }
 
     private static func unpack(_ packed: [UInt8], _ file: TrailFile, _ key: HMACKey) -> (FileSummary, FileContent)? {

@@ -100,7 +100,8 @@ struct FileContent {
     /// Calls `body` with the frames up to the first incomplete one. Their links are not verified.
     func withFrames<Result>(_ body: ([RecordFrame]) -> Result) -> Result {
         bytes.withUnsafeBytes { bytes in
-            var (frames, previous) = ([RecordFrame](), (start ?? .empty).link)
+            var frames = [RecordFrame]()
+            var previous = (start ?? .empty).link
             var rest = bytes.part(from: min(Self.headerByteCount, bytes.count))
             while case let number = file.first + UInt64(frames.count), number <= file.last, let (record, link) = RecordFrame.parts(of: rest) {
                 let before = frames.last.map { ($0.previous, $0.record) }

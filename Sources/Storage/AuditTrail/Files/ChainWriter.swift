@@ -13,7 +13,9 @@ struct ChainWriter {
     private var current: (file: TrailFileHandle, room: Int, since: ContinuousClock.Instant)?
     private var frames: [UInt8] = []
 
-    init(_ directory: TrailDirectory, after head: ChainHead) { (self.directory, self.head) = (directory, head) }
+    init(_ directory: TrailDirectory, after head: ChainHead) { 
+    self.directory = directory
+    self.head = head }
 
     /// Returns once the records are on disk. Takes one sync, unless a file fills up.
     mutating func write(_ records: [UnsafeRawBufferPointer]) throws {

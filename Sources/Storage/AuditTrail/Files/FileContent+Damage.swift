@@ -51,7 +51,9 @@ extension FileContent {
     /// Returns the authentic frames, each with the byte range that separates it from the previous one.
     private func authenticFrames(in bytes: UnsafeRawBufferPointer, _ key: HMACKey) -> [(frame: RecordFrame, gap: Range<Int>)] {
         var found: [(frame: RecordFrame, gap: Range<Int>)] = []
-        var (gapStart, offset, attemptsLeft) = (Self.headerByteCount, Self.headerByteCount, Self.attemptsMax)
+        var gapStart = Self.headerByteCount
+        var offset = Self.headerByteCount
+        var attemptsLeft = Self.attemptsMax
         let end = usedByteCount
         func link(before offset: Int) -> AuditID { AuditID(bytes.part(from: offset - (offset == Self.headerByteCount ? 16 : 17))) }
         while offset < end, attemptsLeft > 0, case let last = found.last?.frame.head.count ?? file.first - 1, last < file.last {
@@ -68,7 +70,8 @@ extension FileContent {
                 RecordFrame(head: ChainHead(count: number, link: stored), previous: previous, record: record, predecessor: number == last + 2 ? before : nil)
             }
             guard let frame = candidates.first(where: { $0.isAuthentic(key) }) else {
-                (offset, attemptsLeft) = (offset + 1, attemptsLeft - numbers.count)
+                offset += 1
+                attemptsLeft -= numbers.count
                 continue
             }
             found.append((frame, gap))

@@ -14,19 +14,24 @@ struct FileSummary: Equatable {
     private var terms: [UInt8] = []
 
     init(of content: FileContent, streamByteCount: Int64, at time: Int64, _ key: HMACKey) {
-        (packedAt, self.streamByteCount) = (time, streamByteCount)
+        packedAt = time
+        self.streamByteCount = streamByteCount
         var found = Set<UInt32>()
         var last = [UnsafeRawBufferPointer?](repeating: nil, count: 256)
         // Most terms repeat. This direct-mapped cache avoids the set's slow hashing for them.
         var recent = [UInt32?](repeating: nil, count: 4_096)
-        var (earliest, latest) = (earliest, latest)
+        var earliest = earliest
+        var latest = latest
         let frameCount: Int = content.withFrames { $0.count }
         content.withReadableFrames(key) { frames, _ in
             // The summary of a damaged file matches every query, so that searches open the file and notice the damage.
-            if frames.count != frameCount || !frames.allSatisfy({ $0.isAuthentic(key) }) { (earliest, latest) = (Int64.min, Int64.max) }
+            if frames.count != frameCount || !frames.allSatisfy({ $0.isAuthentic(key) }) { 
+            earliest = Int64.min
+            latest = Int64.max }
             for frame in frames {
                 let time = frame.time
-                (earliest, latest) = (min(earliest, time), max(latest, time))
+                earliest = min(earliest, time)
+                latest = max(latest, time)
                 frame.fields.forEachIndexed { field, text in
                     // Many values are the same as in the previous record.
                     guard exchange(&last[Int(field)], with: text)?.equals(bytes: text) != true else { return }
@@ -35,7 +40,8 @@ struct FileSummary: Equatable {
                 }
             }
         }
-        (self.earliest, self.latest) = (earliest, latest)
+        self.earliest = earliest
+        self.latest = latest
         for term in found.sorted() { terms.write(term) }
     }
 
@@ -69,7 +75,11 @@ struct FileSummary: Equatable {
         let body = Array(bytes.dropFirst(Digest.byteCount))
         guard body.count >= 32, bytes.starts(with: Self.authenticator(body, file, key)) else { return nil }
         func number(_ index: Int) -> Int64 { body.withUnsafeBytes { $0.number(at: 8 * index) } }
-        (packedAt, earliest, latest, streamByteCount, terms) = (number(0), number(1), number(2), number(3), Array(body.dropFirst(32)))
+        packedAt = number(0)
+        earliest = number(1)
+        latest = number(2)
+        streamByteCount = number(3)
+        terms = Array(body.dropFirst(32))
     }
 
     private static func authenticator(_ body: [UInt8], _ file: TrailFile, _ key: HMACKey) -> [UInt8] {

@@ -32,7 +32,9 @@ final class TrailDirectory: Sendable {
     /// Set to make the next record start a new file.
     let wantsNewFile = Atomic(false)
 
-    init(path: String, key: HMACKey) { (self.path, self.key) = (path, key) }
+    init(path: String, key: HMACKey) { 
+    self.path = path
+    self.key = key }
 
     func name(_ first: UInt64, _ fileExtension: String) -> String { "\(("0000000000000000" + String(first)).suffix(16)).\(fileExtension)" }
     func path(_ first: UInt64, _ fileExtension: String) -> String { "\(path)/\(name(first, fileExtension))" }
@@ -122,7 +124,8 @@ final class TrailDirectory: Sendable {
 
     /// Creates the file for the records after `head`. Call from one thread only.
     func startFile(after head: ChainHead) throws -> TrailFileHandle {
-        let (draft, first) = ("\(path)/next", head.count + 1)
+        let draft = "\(path)/next"
+        let first = head.count + 1
         if access(draft, F_OK) != 0, !spares.contains(where: { rename($0, draft) == 0 }) { try createZeroFilledFile(draft) }
         guard let file = try TrailFileHandle(draft, forWriting: true) else { throw FileFailure(operation: .open, path: draft, errno: ENOENT) }
         try file.write(FileContent.header(after: head))

@@ -11,7 +11,8 @@ final class TrailFileHandle {
         let descriptor = open(path, (isWritable ? O_WRONLY : O_RDONLY) | O_CLOEXEC | O_NOFOLLOW)
         if descriptor < 0, errno == ENOENT { return nil }
         guard descriptor >= 0 else { throw FileFailure(operation: .open, path: path, errno: errno) }
-        (self.descriptor, self.path) = (descriptor, path)
+        self.descriptor = descriptor
+        self.path = path
     }
 
     deinit { close(descriptor) }

@@ -31,7 +31,9 @@ package struct ClusterSearch {
 
     /// - Parameter positions: The positions of an earlier search, to resume it.
     package init(_ query: AuditQuery, in trails: any ClusterTrails, from positions: [UInt64: UInt64] = [:], pageSize: Int) throws {
-        (self.trails, self.query, self.pageSize) = (trails, query, pageSize)
+        self.trails = trails
+        self.query = query
+        self.pageSize = pageSize
         sources = try trails.nodes().map { Source(node: $0, next: positions[$0] ?? (query.isNewestFirst ? .max : 1)) }
     }
 

@@ -15,7 +15,8 @@ package struct TextPattern: Codable, Sendable {
 
     /// Backtracks only to the last `*`, so the number of steps is at most the product of the two lengths.
     func matches(_ text: UnsafeRawBufferPointer) -> Bool {
-        var (next, position) = (0, 0)
+        var next = 0
+        var position = 0
         var star: (next: Int, position: Int)?
         while position < text.count {
             let byte = ignoresCase ? Self.lowercased(text[position]) : text[position]
@@ -23,9 +24,11 @@ package struct TextPattern: Codable, Sendable {
                 next += 1
                 star = (next, position)
             } else if next < bytes.count, bytes[next] == byte || bytes[next] == UInt8(ascii: "?") {
-                (next, position) = (next + 1, position + 1)
+                next += 1
+                position += 1
             } else if let last = star {
-                (next, position) = (last.next, last.position + 1)
+                next = last.next
+                position = last.position + 1
                 star = (next, position)
             } else {
                 return false

@@ -26,12 +26,15 @@ package struct AuditPage: ReadingStep {
     package static var empty: Self { Self(bytes: Data(), next: 0, isLast: true, hasDamage: false) }
     package var isAtEnd: Bool { isLast }
     package var end: UInt64? { isLast ? next : nil }
-    package mutating func resume(at record: UInt64) { (next, isLast) = (record, false) }
+    package mutating func resume(at record: UInt64) { 
+    next = record
+    isLast = false }
     package mutating func clampCursor(at record: UInt64) { next = max(next, record) }
 
     /// - Parameter trail: The trail that was searched.
     package func entries(of trail: UInt64) throws -> [AuditEntry] {
-        let (bytes, node) = ([UInt8](bytes), origin ?? trail)
+        let bytes = [UInt8](bytes)
+        let node = origin ?? trail
         return try ByteReader.decode(bytes.span.bytes) { reader throws(DecodingFailure) in
             var entries: [AuditEntry] = []
             while !reader.isAtEnd {
@@ -64,7 +67,8 @@ extension ChainReader {
 
     /// Returns one page of matching records. Records that fail authentication are omitted.
     package func search(_ query: AuditQuery, from start: UInt64, limit: Int) throws -> AuditPage {
-        var (bytes, count) = ([UInt8](), 0)
+        var bytes = [UInt8]()
+        var count = 0
         let end = try scan(query, from: start) { frame in
             frame.head.write(to: &bytes)
             bytes.write(field: frame.record.bytes, length: .uint32)
@@ -77,7 +81,8 @@ extension ChainReader {
     /// Finds which of `requests` have a record after record `count`. Each value says whether the recorded outcome is
     /// known.
     func find(_ requests: Set<AuditID>, after count: UInt64) throws -> [AuditID: Bool] {
-        var (found, remaining) = ([AuditID: Bool](), requests)
+        var found = [AuditID: Bool]()
+        var remaining = requests
         var step = ScanEnd(next: count + 1)
         while !step.isLast, !remaining.isEmpty {
             step = try scan(AuditQuery(), from: step.next) { frame in
@@ -99,7 +104,9 @@ extension ChainReader {
     ///
     /// - Parameter visit: Receives the authentic records that match. Returns whether to continue.
     func scan(_ query: AuditQuery, from start: UInt64, _ visit: (RecordFrame) -> Bool) throws -> ScanEnd {
-        let (count, isBackward, deadline) = (head.count, query.isNewestFirst, ContinuousClock.now + Self.stepDuration)
+        let count = head.count
+        let isBackward = query.isNewestFirst
+        let deadline = ContinuousClock.now + Self.stepDuration
         func isAtOrPast(_ number: UInt64, of other: UInt64) -> Bool { isBackward ? number <= other : number >= other }
         func successor(_ number: UInt64) -> UInt64 { isBackward ? number - 1 : number + 1 }
         let files = try files()

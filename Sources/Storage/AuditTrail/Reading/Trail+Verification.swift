@@ -12,7 +12,9 @@ package struct Verification: Codable, Sendable {
         /// The last record of that file, if verification could not reach it.
         package fileprivate(set) var uncheckedThrough: UInt64?
 
-        package init(_ record: UInt64, _ problem: String) { (self.record, self.problem) = (record, problem) }
+        package init(_ record: UInt64, _ problem: String) { 
+        self.record = record
+        self.problem = problem }
     }
 
     /// The system event by which an operator accepts that records are permanently lost, and the detail names that carry
@@ -53,7 +55,8 @@ package struct Verification: Codable, Sendable {
     private mutating func addFinding(_ record: UInt64, _ problem: String, in file: String? = nil, uncheckedThrough last: UInt64 = 0) {
         guard findings.count < Self.findingsMax, !findings.contains(where: { $0.record == record }) else { return }
         var finding = Finding(record, problem)
-        (finding.file, finding.uncheckedThrough) = (file, last > record ? last : nil)
+        finding.file = file
+        finding.uncheckedThrough = last > record ? last : nil
         findings.append(finding)
     }
 
@@ -61,9 +64,14 @@ package struct Verification: Codable, Sendable {
     ///   than the chain and end before the anchor.
     mutating func advance(in chain: ChainReader, acceptedInCopy: [UInt64]? = nil) throws {
         let deadline = ContinuousClock.now + ChainReader.stepDuration
-        let (directory, end, files) = (chain.directory, chain.head, try chain.files())
+        let directory = chain.directory
+        let end = chain.head
+        let files = try chain.files()
         let oldest = files.first?.first ?? end.count + 1
-        if oldest - 1 > checkedThrough { (first, checkedThrough, head) = (oldest, oldest - 1, nil) }
+        if oldest - 1 > checkedThrough { 
+        first = oldest
+        checkedThrough = oldest - 1
+        head = nil }
         for file in files where file.last > checkedThrough {
             try check(file, in: directory)
             if .now > deadline, file.last < end.count { return }

@@ -58,5 +58,7 @@ package final class Receipts: Sendable {
     }
 
     /// - Parameter anchored: The anchor now in the replicated state, or nil if that is uncertain.
-    package func endAnchor(at anchored: ChainHead?) { state.withLock { ($0.anchored, $0.isAnchorInFlight) = (anchored, false) } }
+    package func endAnchor(at anchored: ChainHead?) { state.withLock { 
+    $0.anchored = anchored
+    $0.isAnchorInFlight = false } }
 }

@@ -22,7 +22,9 @@ package final class RecordingState: Sendable {
 
     /// Longer than an election takes.
     package static let leaseSeconds = 10
-    private static let (on, unconfirmed, offIndefinitely) = (-1, 0, Int.max)
+    private static let on = -1
+    private static let unconfirmed = 0
+    private static let offIndefinitely = Int.max
 
     /// Whether the node's own setting forces auditing on, regardless of the cluster's switch.
     package let isForcedOn: Bool

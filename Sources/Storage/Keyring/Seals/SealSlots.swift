@@ -39,7 +39,8 @@ struct SealSlots {
 
     /// - Throws: ``KeyringError/notAuthentic`` if anything was altered or the root key is wrong.
     func seals(root: SecretBytes) throws(KeyringError) -> [Seal] {
-        let (key, bound) = (Self.key(root), encodedSlots)
+        let key = Self.key(root)
+        let bound = encodedSlots
         let list = try MessageWrap.open(recipients.span.bytes, cluster: "", purpose: .sealList, find: { $0 == key.reference ? key : nil }) {
             $0.append(bound.span.bytes)
         }

@@ -29,7 +29,8 @@ enum Shamir {
     }
 
     static func multiply(_ left: UInt8, _ right: UInt8) -> UInt8 {
-        var (product, doubled) = (UInt8(0), left)
+        var product = UInt8(0)
+        var doubled = left
         for bit in UInt8(0)..<8 {
             let isSet: UInt8 = 0 &- (right >> bit & 1)
             let overflows: UInt8 = 0 &- (doubled >> 7)
@@ -41,7 +42,8 @@ enum Shamir {
 
     /// Computes the multiplicative inverse as the 254th power (254 = 2 + 4 + ... + 128).
     static func inverse(_ value: UInt8) -> UInt8 {
-        var (result, square) = (UInt8(1), value)
+        var result = UInt8(1)
+        var square = value
         for _ in 1..<8 {
             square = multiply(square, square)
             result = multiply(result, square)

@@ -72,7 +72,8 @@ struct AssumeRoleTests {
         let role = try await service.role("guest", trust: trust(), of: TestService.otherAccount)
         let trusted = try await service.role(
             "partner", trust: trust(TestService.account, if: ["StringEquals": ["sts:ExternalId": "x:7"]]), of: TestService.otherAccount)
-        let (allowed, unprivileged) = (try await service.user("alice", policy: policy("sts:AssumeRole")), try await service.user("bob"))
+        let allowed = try await service.user("alice", policy: policy("sts:AssumeRole"))
+        let unprivileged = try await service.user("bob")
         let session = try await allowed.session("AssumeRole", ["RoleArn": role, "RoleSessionName": "s1"])
         #expect(try await session.arn() == "arn:aws:sts::210987654321:assumed-role/guest/s1")
         #expect(try await unprivileged.call("AssumeRole", ["RoleArn": role, "RoleSessionName": "s1"]).status == 403)

@@ -46,7 +46,8 @@ struct WebIdentityRoleTests {
     private func token(_ change: (inout TokenMaker) -> Void = { _ in }) -> String {
         var maker = TokenMaker()
         let second = service.now.millisecondsSince1970 / 1_000
-        (maker.claims["iat"], maker.claims["exp"]) = ("\(second)", "\(second + 3_600)")
+        maker.claims["iat"] = "\(second)"
+        maker.claims["exp"] = "\(second + 3_600)"
         change(&maker)
         return maker.token
     }
@@ -94,7 +95,9 @@ struct WebIdentityRoleTests {
         let forged = String(genuine.dropLast(10)) + (genuine.hasSuffix("AAAAAAAAAA") ? "BBBBBBBBBB" : "AAAAAAAAAA")
         let tokens = [
             forged, token { $0.header["kid"] = #""five""# }, token { $0.claims["iss"] = "\"\(other)\"" },
-            token { ($0.key, $0.claims["aud"]) = (ProviderKey(rsaBitCount: 2_048), #""someone else""#) },
+            token { 
+            $0.key = ProviderKey(rsaBitCount: 2_048)
+            $0.claims["aud"] = #""someone else""# },
             token { $0.claims["iss"] = #""https://unknown.example.com""# }, token { $0.claims["iss"] = #""https://oidc.example.com/id/abc""# },
         ]
         for token in tokens { #expect(try await assumeRole(role, token).error == Self.refused) }
@@ -185,7 +188,10 @@ struct WebIdentityRoleTests {
         let before = token()
         try await accounts.setProviderKeys(TokenMaker.keySet([("two", .p256)]), of: Self.provider)
         #expect(try await assumeRole(role, before).error == Self.refused)
-        #expect(try await assumeRole(role, token { ($0.key, $0.header["alg"], $0.header["kid"]) = (.p256, #""ES256""#, #""two""#) }).status == 200)
+        #expect(try await assumeRole(role, token { 
+        $0.key = .p256
+        $0.header["alg"] = #""ES256""#
+        $0.header["kid"] = #""two""# }).status == 200)
         await #expect(throws: OperatorError.self) { try await accounts.setProviderKeys("{}", of: Self.provider) }
         await #expect(throws: OperatorError.self) { try await accounts.setProviderKeys(TokenMaker.keys, of: Self.provider + "D") }
         await #expect(throws: OperatorError.self) { try await accounts.providerKeys(of: "https://oidc.example.com/id/ABC") }

@@ -101,7 +101,8 @@ struct ReplicationOperationsTests {
     }
 
     @Test func `one region's keys cannot decrypt another region's values`() async throws {
-        let (home, away) = (try await service(), try await service())
+        let home = try await service()
+        let away = try await service()
         try await home.create("s", "a value", ["AddReplicaRegions": regions])
         let copies = try home.store.pendingDeliveries(to: other, after: 0).map {
             try away.store.encryptedReplica(of: try home.store.decryptDelivery($0))

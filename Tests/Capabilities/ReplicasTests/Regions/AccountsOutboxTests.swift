@@ -25,7 +25,9 @@ struct AccountsOutboxTests {
     /// - Returns: The number of digest pages requested, and the number of rows sent.
     private func session(from home: TestRegion, to other: TestRegion) async throws -> [Int] {
         let session = try await other.home.beginSession(from: home.name).number
-        var (outbox, pages, rows) = (AccountsOutbox(to: other.name, of: home.home), 0, 0)
+        var outbox = AccountsOutbox(to: other.name, of: home.home)
+        var pages = 0
+        var rows = 0
         while let request = try await outbox.next(canStartRound: false) {
             if case .list = request { pages += 1 }
             if case .store(_, let part) = request { rows += part.rows.count }
@@ -38,7 +40,8 @@ struct AccountsOutboxTests {
 
     @Test("only rows whose digests differ are sent")
     func digests() async throws {
-        let (home, other) = (try await TestRegion("us-east-1"), try await TestRegion("eu-west-1"))
+        let home = try await TestRegion("us-east-1")
+        let other = try await TestRegion("eu-west-1")
         try await home.add(other, try await other.token())
         try await home.admin.shareAccounts(with: other.name)
         try await other.admin.followAccounts(of: home.name)

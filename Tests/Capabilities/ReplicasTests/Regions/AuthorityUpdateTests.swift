@@ -12,7 +12,9 @@ struct AuthorityUpdateTests {
     @Test("only the newest known CA can name a successor or drop its predecessor")
     func acceptedUpdates() throws {
         let made = try ["old", "new", "other"].map { try CertificateAuthority.make(commonName: $0, validityDays: 1, now: 1_000) }
-        let (old, new, other) = (made[0], made[1], made[2])
+        let old = made[0]
+        let new = made[1]
+        let other = made[2]
         func accepts(_ announced: [CertificateAuthority], from issuer: CertificateAuthority, knowing known: [CertificateAuthority]) throws -> Bool {
             let template = CertificateTemplate(commonName: "node", names: [.dns("node")], purposes: [.clientAuthentication], validitySeconds: 600)
             let region = Region(name: "r", clusterID: "c", authorityPEM: known.map(\.certificatePEM).joined(), endpoints: [])

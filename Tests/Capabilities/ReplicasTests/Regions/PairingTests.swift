@@ -21,7 +21,8 @@ import struct Raft.NodeID
 struct PairingTests {
     /// Runs `body` with two unpaired regions.
     private func withRegions(_ body: (_ here: TestRegion, _ there: TestRegion) async throws -> Void) async throws {
-        let (here, there) = (try await TestRegion("us-east-1"), try await TestRegion("eu-west-1"))
+        let here = try await TestRegion("us-east-1")
+        let there = try await TestRegion("eu-west-1")
         let result: Result<Void, any Error>
         do { result = .success(try await body(here, there)) } catch { result = .failure(error) }
         await here.stop()
@@ -43,7 +44,8 @@ struct PairingTests {
     func successfulPairing() async throws {
         try await withRegions { here, there in
             try await here.add(there, try await there.token())
-            let (known, knownThere) = (try #require(try here.store.region("eu-west-1")), try #require(try there.store.region("us-east-1")))
+            let known = try #require(try here.store.region("eu-west-1"))
+            let knownThere = try #require(try there.store.region("us-east-1"))
             #expect(try known.region == there.home.regionInfo() && knownThere.region == here.home.regionInfo())
             #expect(try await here.admin.list().map(\.problem) == [nil])
             #expect(try await there.admin.list().map(\.problem) == [nil])
@@ -140,7 +142,8 @@ struct PairingTests {
             for (name, clusterID) in [
                 ("us-east-1", here.store.keyring.clusterID), ("us-east-1", card.clusterID), ("sa-east-1", here.store.keyring.clusterID),
             ] {
-                (card.name, card.clusterID) = (name, clusterID)
+                card.name = name
+                card.clusterID = clusterID
                 let pairing = PairingClient(
                     region: "eu-west-1", token: token.key, authority: token.authority, caller: card, group: MultiThreadedEventLoopGroup.singleton)
                 #expect(try await refusal { _ = try await pairing.pair([there.address]) }?.contains("remove that one there first") == true)
@@ -185,7 +188,8 @@ struct PairingTests {
             func call(as home: LocalClusterContext) async throws {
                 _ = try await RegionDialer(home: home, region: region, group: MultiThreadedEventLoopGroup.singleton).connect()
             }
-            let (key, hash) = (try PrivateKey.generateP256(), SHA256.hash("token".utf8.span.bytes))
+            let key = try PrivateKey.generateP256()
+            let hash = SHA256.hash("token".utf8.span.bytes)
             try await here.propose(.cluster(.createJoinToken(hash: hash, expiresAt: TestRegion.now.adding(milliseconds: 60_000))))
             let node = NewNode(peerAddress: here.address, apiAddress: here.address, publicKey: try key.publicKeySHA256(), version: "test")
             #expect(try await here.propose(.cluster(.admitNode(tokenHash: hash, node))) == .node(NodeID(2)))

@@ -25,7 +25,8 @@ struct ReplicationTests {
         canBeDialled: Bool = true, before: (_ here: TestRegion, _ there: TestRegion) async throws -> Void = { _, _ in },
         _ body: (_ here: TestRegion, _ there: TestRegion) async throws -> Void
     ) async throws {
-        let (here, there) = (try await TestRegion("us-east-1"), try await TestRegion("eu-west-1"))
+        let here = try await TestRegion("us-east-1")
+        let there = try await TestRegion("eu-west-1")
         try await here.add(there, try await there.token(), canBeDialled: canBeDialled)
         try await before(here, there)
         let leaders = [here, there].map { region in Task { await region.lead() } }

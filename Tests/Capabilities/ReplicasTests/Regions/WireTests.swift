@@ -44,7 +44,8 @@ struct WireTests {
     @Test("greetings, sessions and deliveries round-trip")
     func messages() throws {
         let members = RegionMembers(active: [1, 3].map(NodeID.init), removedAt: Timestamp(millisecondsSince1970: 5))
-        let (old, new) = (GreetingRequest(members: members, level: .v0_5), GreetingRequest(members: members, level: .v0_6))
+        let old = GreetingRequest(members: members, level: .v0_5)
+        let new = GreetingRequest(members: members, level: .v0_6)
         #expect(try GreetingRequest(decoding: old.body) == old && GreetingRequest(decoding: new.body) == new)
         #expect(Array(new.body.readableBytesView) == Array(old.body.readableBytesView) + [0, 5])
         let endpoints = [try #require(NodeAddress("node.example:8444")), try #require(NodeAddress("[::1]:1"))]
@@ -65,7 +66,8 @@ struct WireTests {
 
     @Test("a proof is bound to one token, one listener and one request")
     func proofs() {
-        let (token, other) = (SHA256.hash("a".utf8.span.bytes), SHA256.hash("b".utf8.span.bytes))
+        let token = SHA256.hash("a".utf8.span.bytes)
+        let other = SHA256.hash("b".utf8.span.bytes)
         let proof = PairingProof(token: token).proof(of: [1], to: other)
         #expect(proof == PairingProof(token: token).proof(of: [1], to: other))
         #expect(proof != PairingProof(token: other).proof(of: [1], to: other))

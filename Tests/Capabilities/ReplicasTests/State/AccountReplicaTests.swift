@@ -15,7 +15,8 @@ struct AccountReplicaTests {
     func late() throws {
         // One account is enough here, since only the API checks that the accounts differ.
         let place = try RegionFixture("here")
-        let (primary, replica) = (SecretReference.of("p"), SecretReference.of("r"))
+        let primary = SecretReference.of("p")
+        let replica = SecretReference.of("r")
         func arn(_ secret: SecretReference) -> SecretARN { place.store.scope.arn(account: StoreFixture.account, secret) }
         func apply(_ command: AccountReplicaCommand) throws { #expect(try place.fixture.apply(.accountReplica(command)).failure == nil) }
         func copy(after version: String) throws -> AccountReplicaCommand {
@@ -26,7 +27,9 @@ struct AccountReplicaTests {
         try place.create("p", "one")
         try apply(.create(CreateSecret(secret: replica), primary: arn(primary)))
         try apply(.associate(primary, replica: arn(replica), role: nil))
-        let (second, third, fourth) = (try copy(after: "v2"), try copy(after: "v3"), try copy(after: "v4"))
+        let second = try copy(after: "v2")
+        let third = try copy(after: "v3")
+        let fourth = try copy(after: "v4")
         for command in [third, second, .disassociate(primary, replica: arn(replica)), fourth] {
             try apply(command)
             #expect(try place.fixture.record("r")?.version(labelled: .current)?.id.rawValue == "v3")
@@ -37,17 +40,16 @@ struct AccountReplicaTests {
     @Test("rows and commands have a stable encoding")
     func bytes() throws {
         let secret = SecretReference.of("n")
-        let (create, copy) = (
-            CreateSecret(secret: secret), SecretCopy<ReplicaValue>(account: StoreFixture.account, secret: secret, change: .values([]))
-        )
+        let create = CreateSecret(secret: secret)
+        let copy = SecretCopy<ReplicaValue>(account: StoreFixture.account, secret: secret, change: .values([]))
         func written(_ body: (inout [UInt8]) -> Void) -> [UInt8] {
             var bytes: [UInt8] = []
             body(&bytes)
             return bytes
         }
-        let (name, arn, seven): ([UInt8], [UInt8], [UInt8]) = (
-            written { $0.write(secret) }, written { $0.write(secret.arn) }, [0, 0, 0, 0, 0, 0, 0, 7]
-        )
+        let name: [UInt8] = written { $0.write(secret) }
+        let arn: [UInt8] = written { $0.write(secret.arn) }
+        let seven: [UInt8] = [0, 0, 0, 0, 0, 0, 0, 7]
         let links: [(AccountLink, [[UInt8]])] = [
             (.primary(.init(replica: secret.arn, role: "r", position: 7, result: .keyDenied)), [[1], arn, [1, 1, 1, 114], seven, [12]]),
             (.replica(of: secret.arn, wasAssociated: true), [[1], arn, [0, 1]]),

@@ -48,7 +48,8 @@ struct AccountsHomeTests {
 
     @Test("an unfinished change is dropped at the limit, and the next one is accepted")
     func bound() throws {
-        let (session, size) = (try session("home"), StateLimits.identityRowsPerChangeMax)
+        let session = try session("home")
+        let size = StateLimits.identityRowsPerChangeMax
         for start in stride(from: 0, through: StateLimits.stagedRowsMax, by: size) {
             let rows = (start..<start + size).map { ChangeIdentities.Row(key: [2] + Array("\($0)".utf8), content: [1]) }
             let part = AccountPart(isFirst: start == 0, isLast: false, rows: rows, rootKeys: [])

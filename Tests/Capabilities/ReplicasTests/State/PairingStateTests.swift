@@ -14,7 +14,9 @@ struct PairingStateTests {
     let place: RegionFixture
     let other: RegionFixture
 
-    init() throws { (place, other) = (try RegionFixture("eu-north-1"), try RegionFixture("us-east-1")) }
+    init() throws { 
+    place = try RegionFixture("eu-north-1")
+    other = try RegionFixture("us-east-1") }
 
     private func token(_ text: String) throws {
         try place.apply(.createToken(key: .of(text), expiresAt: place.fixture.now.adding(milliseconds: 60_000)))
@@ -27,7 +29,8 @@ struct PairingStateTests {
         for _ in 0..<2 { #expect(try place.apply(.pair(other.regionInfo, token: .of("t"))) == .done) }
         #expect(try place.store.regions().map(\.region) == [other.regionInfo])
         var third = other.regionInfo
-        (third.name, third.clusterID) = ("ap-south-1", "third")
+        third.name = "ap-south-1"
+        third.clusterID = "third"
         #expect(try place.apply(.pair(third, token: .of("t"))) == .failed(.region(.tokenUsed)))
         #expect(try place.apply(.remove(region: other.region)) == .done)
         #expect(try place.apply(.pair(other.regionInfo, token: .of("t"))) == .failed(.region(.tokenUsed)), "it was removed since")

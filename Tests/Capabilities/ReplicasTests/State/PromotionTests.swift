@@ -15,7 +15,9 @@ struct PromotionTests {
 
     /// The primary is in `a`. `b` gets its replica before `c` does.
     init() throws {
-        (a, b, c) = (try RegionFixture("a"), try RegionFixture("b"), try RegionFixture("c"))
+        a = try RegionFixture("a")
+        b = try RegionFixture("b")
+        c = try RegionFixture("c")
         for (one, other) in [(a, b), (a, c), (b, c)] { try one.pair(with: other) }
         try a.create("s", "one", replicas: ReplicaRequest([.init(region: "b")]))
         try TestDelivery.all(from: a, to: b)

@@ -137,12 +137,14 @@ struct RegionFormatTests {
 
     @Test("a replica's last-read day has a stable encoding in commands, the queue and the primary's row")
     func reads() throws {
-        let (day, dayBytes): (UTCDay, [UInt8]) = (UTCDay(daysSince1970: 0x5001), [0, 0, 0x50, 1])
+        let day: UTCDay = UTCDay(daysSince1970: 0x5001)
+        let dayBytes: [UInt8] = [0, 0, 0x50, 1]
         let mutation = Mutation.fixed(.region(.deliver(from: "r", session: 8, [Self.copy(.read(day))])))
         #expect(try Mutation(decoding: mutation.encode().span.bytes) == mutation)
         #expect(Array(mutation.encode().suffix(5)) == [6] + dayBytes)
 
-        let (key, suffix) = (SecretKey(account: StoreFixture.account, name: SecretReference.of("n").name), SecretReference.of("n").suffix)
+        let key = SecretKey(account: StoreFixture.account, name: SecretReference.of("n").name)
+        let suffix = SecretReference.of("n").suffix
         let waiting = DeliveryRow(position: 1, since: StoreFixture.start, key: key, suffix: suffix, kind: .read(day))
         #expect(try DeliveryRow(decoding: waiting.encode().span.bytes) == waiting)
         #expect(Array(waiting.encode().suffix(5)) == [6] + dayBytes)
@@ -157,7 +159,8 @@ struct RegionFormatTests {
 
     @Test("a copy with invalid versions fails to decode", arguments: 0..<3)
     func invalidVersions(variant: Int) {
-        let (a, b) = (Self.versions[0], Self.versions[1])
+        let a = Self.versions[0]
+        let b = Self.versions[1]
         let versions = [[a, a], [a, Self.version("v2", .string, [.current], nil)], [b, Self.version("v3", .string, [], nil)]][variant]
         let content = SecretCopy<ReplicaValue>.Content(
             request: 1, claim: .none, kmsKeyID: nil, description: nil, type: nil, tags: nil, policy: nil, versions: versions)

@@ -14,7 +14,8 @@ struct ReplicaFindingsTests {
     private let away: RegionFixture
 
     init() throws {
-        (home, away) = (try RegionFixture("eu-north-1"), try RegionFixture("us-east-1"))
+        home = try RegionFixture("eu-north-1")
+        away = try RegionFixture("us-east-1")
         try home.pair(with: away)
     }
 

@@ -17,7 +17,8 @@ struct ReplicaGuardTests {
     let away: RegionFixture
 
     init() throws {
-        (home, away) = (try RegionFixture("home"), try RegionFixture("away"))
+        home = try RegionFixture("home")
+        away = try RegionFixture("away")
         try home.pair(with: away)
     }
 
@@ -155,7 +156,8 @@ struct ReplicaGuardFormatTests {
     }
 
     private func expect(_ command: RegionCommand, endsWith parts: [[UInt8]]) throws {
-        let (mutation, end) = (Mutation.fixed(.region(command)), Array(parts.joined()))
+        let mutation = Mutation.fixed(.region(command))
+        let end = Array(parts.joined())
         #expect(try Mutation(decoding: mutation.encode().span.bytes) == mutation)
         #expect(Array(mutation.encode().suffix(end.count)) == end)
         #expect(mutation.command.level == .v0_9)
@@ -163,8 +165,10 @@ struct ReplicaGuardFormatTests {
 
     @Test("commands")
     func commands() throws {
-        let (digest, secret) = (Digest.of("d"), SecretReference.of("n"))
-        let (digestBytes, secretBytes) = (Self.bytes { $0.write(digest) }, Self.bytes { $0.write(secret) })
+        let digest = Digest.of("d")
+        let secret = SecretReference.of("n")
+        let digestBytes = Self.bytes { $0.write(digest) }
+        let secretBytes = Self.bytes { $0.write(secret) }
         let account = Self.bytes { $0.write(StoreFixture.account) }
         try expect(.rejoinAsPlanned(region: "r", plan: digest, keepsHistory: true), endsWith: [[31, 1, 114], digestBytes, [1]])
         try expect(.restoreReplaced(secret), endsWith: [[32], secretBytes])
@@ -199,7 +203,8 @@ struct ReplicaGuardFormatTests {
             (.replica(origin), [[4, 1, 114], Self.uint64Bytes(6), [0, 0, 0, 0, 0], Self.uint64Bytes(9)]),
         ]
         for (replication, parts) in cases {
-            let (row, end) = (ReplicationRow(key: key, suffix: secret.suffix, replication: replication), Array(parts.joined()))
+            let row = ReplicationRow(key: key, suffix: secret.suffix, replication: replication)
+            let end = Array(parts.joined())
             #expect(try ReplicationRow(decoding: row.encode().span.bytes) == row)
             #expect(Array(row.encode().suffix(end.count)) == end)
         }

@@ -16,7 +16,8 @@ struct ReplicaReadTests {
     let tomorrow = StoreFixture.start.adding(days: 1).day
 
     init() throws {
-        (home, away) = (try RegionFixture("eu-north-1"), try RegionFixture("us-east-1"))
+        home = try RegionFixture("eu-north-1")
+        away = try RegionFixture("us-east-1")
         try home.pair(with: away)
         try home.create("s", "one", replicas: ReplicaRequest([.init(region: away.region)]))
         try TestDelivery.all(from: home, to: away)

@@ -82,7 +82,8 @@ private struct FaultSimulation {
     // MARK: Deliveries
 
     private mutating func deliver(from sender: Int) throws {
-        let (home, away) = (clusters[sender], clusters[1 - sender])
+        let home = clusters[sender]
+        let away = clusters[1 - sender]
         if !late.isEmpty, generator.chance(20) {
             let (receiver, command) = late.removeFirst()
             #expect(try clusters[receiver].apply(command) == .failed(.region(.sessionEnded)))

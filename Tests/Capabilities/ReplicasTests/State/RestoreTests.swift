@@ -15,7 +15,8 @@ struct RegionRestoreTests {
     let away: RegionFixture
 
     init() throws {
-        (home, away) = (try RegionFixture("home"), try RegionFixture("away"))
+        home = try RegionFixture("home")
+        away = try RegionFixture("away")
         try home.pair(with: away)
         for name in ["s", "t"] { try home.create(name, "one", replicas: ReplicaRequest([.init(region: "away")])) }
         try TestDelivery.all(from: home, to: away)
@@ -54,7 +55,8 @@ struct RegionRestoreTests {
 
     @Test("digests and the rows of lagging replicas have a stable encoding")
     func bytes() throws {
-        let (secret, account) = (SecretReference.of("n"), try #require(AccountID(rawValue: 1)))
+        let secret = SecretReference.of("n")
+        let account = try #require(AccountID(rawValue: 1))
         let name: [UInt8] = [0, 0, 0, 0, 0, 0, 0, 1, 1, 110, 6] + Array("AbC123".utf8)
         let digest = CopyDigest(account: account, secret: secret, digest: .of("d"))
         let expected: [UInt8] = [1] + name + digest.digest.bytes

@@ -57,7 +57,8 @@ struct ChangeTests {
         #expect(page != .tooCostly)
         while position < fixture.index {
             let page = try #require(try names(watched(), after: position, limit: 2))
-            (seen, position) = (seen + page.names, page.through)
+            seen += page.names
+            position = page.through
         }
         #expect(seen == ["s0", "s1"] + (4..<200).map { "s\($0)" } + ["s2", "-s3"])
     }
@@ -94,7 +95,8 @@ struct ChangeTests {
     func expiry() throws {
         for name in ["a", "b"] { _ = try fixture.create(name) }
         try remove("a")
-        let (between, due) = (fixture.index, fixture.now.adding(days: 2))
+        let between = fixture.index
+        let due = fixture.now.adding(days: 2)
         try remove("b")
         #expect(try fixture.store.expiredRemovals(by: due.adding(milliseconds: -1), limit: 10) == [])
         #expect(try fixture.store.expiredRemovals(by: due, limit: 10) == [SecretReference.of("a").arn])
@@ -107,7 +109,9 @@ struct ChangeTests {
     func limit() throws {
         for name in ["a", "b"] { _ = try fixture.create(name) }
         try remove("a")
-        let (store, between, key) = (fixture.store, fixture.index, RemovalsHeader.key(StoreFixture.account))
+        let store = fixture.store
+        let between = fixture.index
+        let key = RemovalsHeader.key(StoreFixture.account)
         var row: [UInt8] = []
         RemovalsHeader(count: RemovalsHeader.countMax).encode(to: &row)
         try store.environment.write { txn in
@@ -136,7 +140,8 @@ struct ChangeTests {
             index: 5, changedAt: Timestamp(millisecondsSince1970: 6), isDeleted: true,
             protection: SecretProtection(arn: arn, primaryRegion: "r", type: nil, tags: [], policy: "p", rotationFunction: nil), defaultKeyName: "k",
             versions: [ChangedSecret.Version(id: VersionID("v"), labels: [StagingLabel("L")], keyReference: "x")])
-        var (written, expected): ([UInt8], [UInt8]) = ([], [1, 0, 0, 0, 0, 0, 0, 0, 5, 0, 0, 0, 0, 0, 0, 0, 6])
+        var written: [UInt8] = []
+        var expected: [UInt8] = [1, 0, 0, 0, 0, 0, 0, 0, 5, 0, 0, 0, 0, 0, 0, 0, 6]
         removed.encode(to: &written)
         expected.write(arn)
         expected += [1, 0x72, 0, 0, 1, 1, 0x70, 0, 1, 1, 0x6B, 1, 1, 0x76, 1, 1, 0x4C, 1, 0x78]

@@ -86,7 +86,8 @@ struct ExpiryValueTests {
 
     @Test("no expiry is proposed before the cluster's level supports it", arguments: [FeatureLevel.v0_8, .v0_9])
     func level(level: FeatureLevel) throws {
-        let (fixture, value) = (try StoreFixture(layout: level), SecretBytes(copying: Self.certificate.utf8.span.bytes))
+        let fixture = try StoreFixture(layout: level)
+        let value = SecretBytes(copying: Self.certificate.utf8.span.bytes)
         let version = fixture.store.valueCipher.newVersion(VersionID("v"), (.string, value), of: SecretReference.of("s").arn, at: fixture.now)
         #expect((version.expiry != nil) == (level == .v0_9))
         #expect(Command.putSecretValue(PutSecretValue(secret: .of("s"), version: version)).level == (level == .v0_9 ? .v0_9 : .v0_1))

@@ -37,7 +37,9 @@ struct SearchTests {
         let names = Set((0..<200).map { _ in word(1...6) })
         for name in names { _ = try fixture.create(name) }
         for _ in 0..<40 {
-            let (text, prefix, granted) = (word(0...2), word(0...1), [word(0...2), word(1...2), word(1...3)])
+            let text = word(0...2)
+            let prefix = word(0...1)
+            let granted = [word(0...2), word(1...2), word(1...3)]
             func isVisible(_ name: String) -> Bool { granted.contains(where: name.hasPrefix) && name.count != 4 }
             var expected: [String: Int] = [:]
             for name in names where name.hasPrefix(prefix) && isVisible(name) && (text.isEmpty || name.lowercased().contains(text.lowercased())) {
@@ -45,12 +47,15 @@ struct SearchTests {
                 expected[slash.map { "\(name[...$0]) " } ?? name, default: 0] += 1
             }
             var query = query(text, under: prefix)
-            (query.folding, query.limit) = (folding, Int.random(in: 1...9, using: &generator))
-            var (found, cursor): ([String], [UInt8]?) = ([], [])
+            query.folding = folding
+            query.limit = Int.random(in: 1...9, using: &generator)
+            var found: [String] = []
+            var cursor: [UInt8]? = []
             while let start = cursor {
                 let walk = try page(query, from: start, reach: granted.map { "secret:" + $0 }, where: isVisible)
                 #expect(walk.next == nil ? start.isEmpty || !entries(walk).isEmpty : entries(walk).count == query.limit)
-                (found, cursor) = (found + entries(walk), walk.next)
+                found = found + entries(walk)
+                cursor = walk.next
             }
             #expect(found == expected.map { $0.hasSuffix(" ") ? $0 + "\(folding == .folders ? 1 : $1)" : $0 }.sorted())
         }
@@ -75,7 +80,8 @@ struct SearchTests {
         for number in 0..<count { _ = try fixture.create("many/\(number)") }
         _ = try fixture.create("z")
         var counted = query()
-        (counted.folding, counted.folderCountLimits.first) = (.countedFolders, count)
+        counted.folding = .countedFolders
+        counted.folderCountLimits.first = count
         var walk = NameScan(counted, from: [])
         try walk.step(through: NameRanges([[]], under: []), of: fixture.store) { _ in true }
         #expect(!walk.isDone && walk.openedCount < count)
@@ -90,7 +96,8 @@ struct SearchTests {
             for number in 0..<count { _ = try fixture.create("\(folder)/\(number)") }
         }
         var counted = query()
-        (counted.folding, counted.folderCountLimits) = (.countedFolders, (first: 4, laterFrom: 8, later: 2))
+        counted.folding = .countedFolders
+        counted.folderCountLimits = (first: 4, laterFrom: 8, later: 2)
         let walk = try page(counted)
         #expect(walk.folders.map(\.secretCount) == [4, 4, 2, 2] && walk.folders.map(\.hasMore) == [true, false, true, false])
         #expect(walk.openedCount == 5 + 4 + 3 + 2)

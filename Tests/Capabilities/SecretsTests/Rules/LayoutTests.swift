@@ -92,7 +92,8 @@ struct LayoutTests {
         for number in 1...5 { _ = number == 1 ? try fixture.create("s", token: "v1") : try fixture.put("s", "v\(number)") }
         let versions = fixture.store.tables.versions.raw
         let keys = try fixture.dump().filter { $0.table == "versions" }.map(\.key)
-        let (key, other) = (keys[0], keys[1])
+        let key = keys[0]
+        let other = keys[1]
         try fixture.store.environment.write { txn in
             let found = try versions.get((variant == 1 ? other : key).span.bytes, in: txn)?.withUnsafeBytes { [UInt8]($0) }
             var row = try #require(found)

@@ -107,7 +107,8 @@ struct GoldenTests {
         #expect(Self.hex(SnapshotFormat.encode(tables: ["a", "bc"])) == "02" + "0161" + "026263")
         #expect(Self.hex(SnapshotFormat.framePrefix(sealedByteCount: 258, isLast: true)) == "00000102" + "01")
         var frame: [UInt8] = []
-        let (key, value): ([UInt8], [UInt8]) = ([1], [2, 3])
+        let key: [UInt8] = [1]
+        let value: [UInt8] = [2, 3]
         SnapshotRow.append(table: 5, key: key.span.bytes, value: value.span.bytes, to: &frame)
         #expect(Self.hex(frame) == "05" + "0001" + "00000002" + "01" + "0203")
         var trailer = SnapshotTrailer(tableCount: 2, stateHash: .of("abc"))

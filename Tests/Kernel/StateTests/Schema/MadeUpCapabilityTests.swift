@@ -59,7 +59,8 @@ private struct FillLocker: StateCommand {
     func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 
     func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
-        let (table, key) = (transition.tables[.lockers], [number])
+        let table = transition.tables[.lockers]
+        let key = [number]
         guard try transition.store.open(table, key: key.span.bytes, in: txn) == nil else { throw StoreFailure.refusal(LockerTaken(number: number)) }
         try transition.seal(table, key: key.span.bytes, plaintext: wrappedKey.span.bytes, in: &txn)
         return .done

@@ -39,7 +39,8 @@ struct SnapshotPermissionsTests {
 
     @Test("cached permissions are invalidated before a reader can see the new state")
     func outdatedFirst() async throws {
-        let (keyring, directory) = (Keyring.forTesting(), try SnapshotDirectory())
+        let keyring = Keyring.forTesting()
+        let directory = try SnapshotDirectory()
         let source = try StoreFixture.rich(keyring: keyring, mutations: 100)
         let index = try source.store.writeSnapshot(to: directory.image, attachment: []).head.header.position.appliedIndex
         let target = try StoreFixture(keyring: keyring)

@@ -20,7 +20,8 @@ struct ChangeFeedTests {
     }
 
     private func wait(for filter: ResourceFilter) throws -> (subscription: ChangeFeed.Subscription, heard: ReceivedNotices) {
-        let (subscription, heard) = (feed.subscribe(to: filter, appliedIndex: 0), ReceivedNotices())
+        let subscription = feed.subscribe(to: filter, appliedIndex: 0)
+        let heard = ReceivedNotices()
         #expect(feed.wait(subscription, after: 0) { news in heard.notices.withLock { $0.append(news) } } == nil)
         return (subscription, heard)
     }
@@ -56,7 +57,8 @@ struct ChangeFeedTests {
         let all = filter(prefixes: [""])
         #expect(feed.changed(all, after: 0) == nil, "without a watcher")
         let subscription = feed.subscribe(to: all, appliedIndex: 0)
-        let (half, last) = (UInt64(ChangeFeed.changesMin), UInt64(2 * ChangeFeed.changesMin + 1))
+        let half = UInt64(ChangeFeed.changesMin)
+        let last = UInt64(2 * ChangeFeed.changesMin + 1)
         for index in 1...last { feed.recordChange(key("s\(index)"), at: index) }
         #expect(feed.changed(all, after: half - 1) == nil && feed.changed(all, after: half)?.count == Int(last - half))
         feed.unsubscribe(subscription)

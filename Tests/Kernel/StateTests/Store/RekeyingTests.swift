@@ -65,7 +65,8 @@ final class RekeyingTests {
         let names = (0..<250).map { "secret-\($0)" }
         for name in names { try fixture.apply(createMutation(name)) }
         try rotate { $0.phase == .spreading }
-        let (exported, adopted) = (keyring.exportForMember(), oldKeys.copy())
+        let exported = keyring.exportForMember()
+        let adopted = oldKeys.copy()
         #expect(throws: KeyringError.notAuthentic) { try Keyring.forTesting().importKeys(exported, term: 2, at: self.path) }
         #expect(throws: KeyringError.notAuthentic) { try adopted.importKeys(exported, term: 3, at: self.path) }
         try adopted.importKeys(exported, term: 2, at: path)
@@ -112,7 +113,8 @@ final class RekeyingTests {
         let slow = try StoreFixture(keyring: keyring.copy())
         try slow.apply(fixture.log)
         try keyring.destroyKeys(before: 2, at: path)
-        let (store, index) = (fixture.store, fixture.index + 1)
+        let store = fixture.store
+        let index = fixture.index + 1
         #expect(throws: RetiredEntry.self) { try store.openMutation(entry) }
         let applier = Applier(stateMachine: store, appliedIndex: fixture.index, logger: Logger(label: "test"), fatal: { _ in })
         applier.enqueue([Applier.Entry(index: index, term: 0, content: .sealed(entry), byteCount: entry.count)])
@@ -232,8 +234,13 @@ final class RekeyingTests {
         #expect(commands == Array([[1], [2, 0, 0, 0, 7], [3, 16], [4], long(8), long(9)].joined()))
 
         var state = Rekeying()
-        (state.phase, state.since, state.newestTerm, state.oldestTerm, state.logCompactionIndex) = (.rewrapping, 9, 3, 2, 5)
-        (state.sweep, state.obstacle) = (SweepCursor(table: .accounts, key: [7], rowCount: 4), "x")
+        state.phase = .rewrapping
+        state.since = 9
+        state.newestTerm = 3
+        state.oldestTerm = 2
+        state.logCompactionIndex = 5
+        state.sweep = SweepCursor(table: .accounts, key: [7], rowCount: 4)
+        state.obstacle = "x"
         state.finishedAt = Timestamp(millisecondsSince1970: 6)
         var row: [UInt8] = []
         state.encode(to: &row)

@@ -21,13 +21,19 @@ struct WebIdentityTests {
     ])
     func `each algorithm is accepted only with a matching key type`(algorithm: String, id: String, key: ProviderKey) throws {
         for _ in 0..<4 { // r or s of an ECDSA signature sometimes has leading zeros
-            let identity = try verdict { ($0.key, $0.header["alg"], $0.header["kid"]) = (key, "\"\(algorithm)\"", "\"\(id)\"") }.identity
+            let identity = try verdict { 
+            $0.key = key
+            $0.header["alg"] = "\"\(algorithm)\""
+            $0.header["kid"] = "\"\(id)\"" }.identity
             #expect(identity?.subject == "system:serviceaccount:ns:app" && identity?.audience == "sts.amazonaws.com")
             #expect(identity?.issuer == TokenMaker.issuer)
         }
         let others = ["one", "two", "three", "four"].filter { $0 != id }
         for other in others {
-            #expect(try verdict { ($0.key, $0.header["alg"], $0.header["kid"]) = (key, "\"\(algorithm)\"", "\"\(other)\"") }.message == Self.invalid)
+            #expect(try verdict { 
+            $0.key = key
+            $0.header["alg"] = "\"\(algorithm)\""
+            $0.header["kid"] = "\"\(other)\"" }.message == Self.invalid)
         }
     }
 
@@ -61,7 +67,9 @@ struct WebIdentityTests {
 
     @Test func `changing any bit invalidates a token`() throws {
         var maker = TokenMaker()
-        (maker.key, maker.header["alg"], maker.header["kid"]) = (.p256, #""ES256""#, #""two""#)
+        maker.key = .p256
+        maker.header["alg"] = #""ES256""#
+        maker.header["kid"] = #""two""#
         let token = maker.token.utf8Array
         let keys = try JSONWebKeySet(TokenMaker.keys)
         for i in token.indices {
@@ -160,7 +168,9 @@ struct WebIdentityTests {
             #expect(try verdict { $0.claims[claim] = "\(TokenMaker.now + 300)" }.identity != nil)
             #expect(try verdict { $0.claims[claim] = "\(TokenMaker.now + 301)" }.identity == nil)
         }
-        #expect(try verdict { ($0.claims["exp"], $0.claims["iat"]) = ("\"\(expiresAt)\"", "\"\(TokenMaker.now)\"") }.identity != nil)
+        #expect(try verdict { 
+        $0.claims["exp"] = "\"\(expiresAt)\""
+        $0.claims["iat"] = "\"\(TokenMaker.now)\"" }.identity != nil)
     }
 
     // MARK: Keys
@@ -242,7 +252,10 @@ struct WebIdentityTests {
     }
 
     @Test func `azp selects the audience, and a subject may be a number`() throws {
-        let identity = try verdict { ($0.claims["aud"], $0.claims["azp"], $0.claims["sub"]) = (#"["a","b"]"#, #""other""#, "123") }.identity
+        let identity = try verdict { 
+        $0.claims["aud"] = #"["a","b"]"#
+        $0.claims["azp"] = #""other""#
+        $0.claims["sub"] = "123" }.identity
         #expect(identity?.audience == "other" && identity?.subject == "123")
         #expect(try verdict { $0.claims["aud"] = #"["other"]"# }.identity?.audience == "other")
     }

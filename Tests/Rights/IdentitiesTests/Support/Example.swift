@@ -110,7 +110,8 @@ extension PageRequest {
 
 /// Fetches all pages of a list. Returns the elements and the size of each page.
 func paginate<Element>(by count: Int, _ list: (PageRequest) throws -> Page<Element>) throws -> (all: [Element], counts: [Int]) {
-    var (all, counts): ([Element], [Int]) = ([], [])
+    var all: [Element] = []
+    var counts: [Int] = []
     var marker: String?
     repeat {
         let page = try list(.page(of: count, after: marker))

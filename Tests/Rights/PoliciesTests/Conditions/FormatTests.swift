@@ -43,12 +43,14 @@ struct FormatTests {
     @Test func `a network contains the addresses that share its prefix`() throws {
         var generator = SplitMix(seed: 7)
         for _ in 0..<500 {
-            let (left, right) = (UInt32.random(in: 0...UInt32.max, using: &generator), UInt32.random(in: 0...UInt32.max, using: &generator))
+            let left = UInt32.random(in: 0...UInt32.max, using: &generator)
+            let right = UInt32.random(in: 0...UInt32.max, using: &generator)
             let bits = Int.random(in: 0...32, using: &generator)
             // About half of the addresses share the prefix, so that both results occur.
             let address = Bool.random(using: &generator) ? right : left ^ (right >> UInt32(min(bits, 31)))
             func text(_ value: UInt32) -> String { "\(value >> 24).\(value >> 16 & 255).\(value >> 8 & 255).\(value & 255)" }
-            let (network, single) = (try #require(Network("\(text(left))/\(bits)")), try #require(Network(text(address))))
+            let network = try #require(Network("\(text(left))/\(bits)"))
+            let single = try #require(Network(text(address)))
             #expect(
                 network.contains(single) == (bits == 0 || (left ^ address) >> (32 - UInt32(bits)) == 0), "\(text(left))/\(bits) and \(text(address))")
         }

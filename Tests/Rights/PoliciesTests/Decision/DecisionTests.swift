@@ -5,8 +5,12 @@ import Testing
 /// AWS's policy evaluation logic (iam.md section 4), with one row per rule.
 struct DecisionTests {
     private typealias Row = (what: String, scene: PolicyScenario, caller: Caller, verdict: Verdict)
-    private static let (allow, deny, other) = (PolicyScenario.allow, PolicyScenario.deny, PolicyScenario.other)
-    private static let (userARN, roleARN, sessionARN) = (Example.user.arn, "arn:aws:iam::123456789012:role/Reader", Example.session.arn)
+    private static let allow = PolicyScenario.allow
+    private static let deny = PolicyScenario.deny
+    private static let other = PolicyScenario.other
+    private static let userARN = Example.user.arn
+    private static let roleARN = "arn:aws:iam::123456789012:role/Reader"
+    private static let sessionARN = Example.session.arn
 
     private static let sameAccount: [Row] = [
         ("nothing allows", PolicyScenario(), Example.user, .noAllow(.identity)),

@@ -91,7 +91,8 @@ struct MetamorphicTests {
     @Test(arguments: sampled(1...2))
     func `actions and condition keys are case-insensitive`(seed: UInt64) throws {
         try forManyCases(seed) { _, original, decision in
-            let (upper, lower) = (try original.decide { $0.uppercased() }, try original.decide { $0.lowercased() })
+            let upper = try original.decide { $0.uppercased() }
+            let lower = try original.decide { $0.lowercased() }
             #expect(upper == decision && lower == decision)
         }
     }
@@ -99,12 +100,18 @@ struct MetamorphicTests {
     @Test(arguments: sampled(1...2))
     func `a session policy that allows everything changes nothing`(seed: UInt64) throws {
         try forManyCases(seed) { random, one, _ in
-            var (without, with) = (one, one)
+            var without = one
+            var with = one
             without.session = nil
             var part = random.statement(isAllow: true)
-            (part.actions, part.isActionInverted, part.resources, part.isResourceInverted, part.condition) = (["*"], false, ["*"], false, nil)
+            part.actions = ["*"]
+            part.isActionInverted = false
+            part.resources = ["*"]
+            part.isResourceInverted = false
+            part.condition = nil
             with.session = [part]
-            let (one, other) = (try with.decide(), try without.decide())
+            let one = try with.decide()
+            let other = try without.decide()
             #expect(one == other)
         }
     }
@@ -118,13 +125,15 @@ struct MetamorphicTests {
             let policies = try (0..<random.pick([0, 1, 5, 20])).map { _ in
                 try Policy(stored: Example.document(random.statements(1...5).map { $0.text(hasPrincipal: false) }.joined(separator: ",")), for: .identity)
             }
-            let (request, values) = (random.request(), random.values())
+            let request = random.request()
+            let values = random.values()
             let set = PolicySet(policies)
             let findings = set.findings(on: request, context(values))
             let explanation = CallerPolicies(identity: set).explain(request, context: context(values))
             #expect(explanation.statements.count == policies.reduce(0) { $0 + $1.statements.count })
             let applying = explanation.statements.filter { $0.applicability == .applies(.caller) }
-            let (grants, denials) = (applying.filter(\.isAllow).map(\.reference.position), applying.filter { !$0.isAllow }.map(\.reference.position))
+            let grants = applying.filter(\.isAllow).map(\.reference.position)
+            let denials = applying.filter { !$0.isAllow }.map(\.reference.position)
             #expect(findings.denial.map(denials.contains) ?? denials.isEmpty)
             if findings.denial == nil { #expect(findings.grant.map { grants.contains($0.place) } ?? grants.isEmpty) }
             if case .explicitlyDenied(let statement) = explanation.decision { #expect(denials.contains(statement.position)) }

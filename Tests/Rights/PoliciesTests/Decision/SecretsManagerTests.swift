@@ -24,7 +24,8 @@ struct SecretsManagerTests {
     func `an action is allowed, limited and denied by its own name`(_ name: String) throws {
         let resource = Self.withoutResource.contains(name) ? ResourceName.any(in: Example.account) : Example.secret
         let request = Example.request(Example.user, Action("secretsmanager:\(name)"), on: resource)
-        let (allow, deny) = (Self.statement(name), Self.statement(name, "Deny"))
+        let allow = Self.statement(name)
+        let deny = Self.statement(name, "Deny")
         let everything = Example.statement(action: #""secretsmanager:*""#)
         let allOthers = #"{"Effect":"Allow","NotAction":"secretsmanager:\#(name)","Resource":"*"}"#
         for (scene, verdict) in [

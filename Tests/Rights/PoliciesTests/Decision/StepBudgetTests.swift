@@ -28,7 +28,8 @@ struct StepBudgetTests {
 
     @Test(arguments: ["StringEquals", "StringLike", "StringEqualsIgnoreCase"])
     func `fifty tags and a hundred typical patterns fit the budget`(comparison: String) throws {
-        let (patterns, texts) = ((0..<100).map { "*department-\($0)/*" }, (0..<50).map { "example.org/cost-centre-\($0)" })
+        let patterns = (0..<100).map { "*department-\($0)/*" }
+        let texts = (0..<50).map { "example.org/cost-centre-\($0)" }
         #expect(try Self.decide("Deny", "ForAnyValue:\(comparison)", patterns, on: texts).isAllowed)
     }
 }

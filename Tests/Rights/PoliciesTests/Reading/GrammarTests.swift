@@ -9,7 +9,9 @@ struct GrammarTests {
     private static func statement(_ use: PolicyUse, _ changes: [String: String?] = [:]) -> String {
         var members = ["Effect": #""Allow""#, "Action": #""secretsmanager:GetSecretValue""#, "Resource": #""*""#]
         if use.hasPrincipals { members["Principal"] = #"{"AWS":"123456789012"}"# }
-        if use == .trust { (members["Action"], members["Resource"]) = (#""sts:AssumeRole""#, nil) }
+        if use == .trust { 
+        members["Action"] = #""sts:AssumeRole""#
+        members["Resource"] = nil }
         for (name, value) in changes { members[name] = value }
         return "{\(members.sorted { $0.key < $1.key }.map { "\"\($0.key)\":\($0.value)" }.joined(separator: ","))}"
     }
@@ -66,7 +68,8 @@ struct GrammarTests {
             (Self.document(use, ["Condition": #"{"ForAnyValue:Null":{"aws:a":"true"}}"#]), .malformed(.condition)),
             (Self.document(use, ["Condition": #"{"ForSomeValues:StringEquals":{"aws:a":"b"}}"#]), .malformed(.condition)),
         ] as [(String, PolicyError.Rule)] {
-            let (new, stored) = (Self.brokenRule { try Policy(json, for: use) }, Self.brokenRule { try Policy(stored: json, for: use) })
+            let new = Self.brokenRule { try Policy(json, for: use) }
+            let stored = Self.brokenRule { try Policy(stored: json, for: use) }
             #expect(new == rule && stored == rule, "\(json)")
         }
         for json in [

@@ -3,8 +3,10 @@ import Testing
 @testable import Policies
 
 struct TrustExposureTests {
-    private static let (token, key) = ("sts:AssumeRoleWithWebIdentity", "sts:AssumeRole")
-    private static let (own, github) = ("id.example.org", "token.actions.githubusercontent.com")
+    private static let token = "sts:AssumeRoleWithWebIdentity"
+    private static let key = "sts:AssumeRole"
+    private static let own = "id.example.org"
+    private static let github = "token.actions.githubusercontent.com"
 
     private func statement(_ effect: String = "Allow", _ action: String, _ issuer: String?, _ condition: String = "") -> String {
         let principal = issuer.map { #"{"Federated":"arn:aws:iam::123456789012:oidc-provider/\#($0)"}"# } ?? #"{"AWS":"*"}"#

@@ -20,7 +20,10 @@ package final class KMSKeyCache: Component {
         let keyID: String
         let owner: AccountID
 
-        package init(rights: CallerRights, keyID: String, owner: AccountID) { (self.rights, self.keyID, self.owner) = (rights, keyID, owner) }
+        package init(rights: CallerRights, keyID: String, owner: AccountID) { 
+        self.rights = rights
+        self.keyID = keyID
+        self.owner = owner }
 
         package static func == (a: Writer, b: Writer) -> Bool { a.rights === b.rights && a.keyID == b.keyID && a.owner == b.owner }
 
@@ -38,7 +41,10 @@ package final class KMSKeyCache: Component {
     /// The value of ``Applier/accountIndex`` at the last ``everySecond()``.
     private let sweptIndex = Atomic<UInt64>(0)
 
-    init(store: StateStore, applier: Applier) { (self.store, self.applier, inventory) = (store, applier, KeyInventory(store: store)) }
+    init(store: StateStore, applier: Applier) { 
+    self.store = store
+    self.applier = applier
+    inventory = KeyInventory(store: store) }
 
     package func key(_ name: KeyName) throws(APIError) -> LoadedKey? {
         if let known = keys.value(for: name, where: { $0.appliedIndex >= applier.accountIndex }) { return known }
@@ -94,7 +100,12 @@ package final class LoadedKey: Sendable {
     init(_ record: KeyRecord, basis: AccessBasis, appliedIndex: UInt64 = 0, in inventory: KeyInventory) throws(APIError) {
         guard let name = ResourceName(arn: record.id.arn(in: inventory.store.scope)), let policy = try? Policy(stored: record.policy, for: .key)
         else { throw .internalFailure }
-        (self.record, self.basis, self.appliedIndex, self.inventory, self.name, self.policy) = (record, basis, appliedIndex, inventory, name, policy)
+        self.record = record
+        self.basis = basis
+        self.appliedIndex = appliedIndex
+        self.inventory = inventory
+        self.name = name
+        self.policy = policy
         materials = (0...record.newest.number).map { _ in LazyMaterial() }
     }
 

@@ -56,7 +56,10 @@ struct NamedKey: KMSSubject {
         self.use.alias = name.aliasName
     }
 
-    init(inCiphertext id: KeyID, _ use: KeyUse) { (name, self.use, redactedName) = (.key(id), use, "the resource associated with this ciphertext") }
+    init(inCiphertext id: KeyID, _ use: KeyUse) { 
+    name = .key(id)
+    self.use = use
+    redactedName = "the resource associated with this ciphertext" }
 
     func resolveAndAuthorize(_ action: Action, _ call: Call, _ rights: CallerRights) throws(APIError) -> LoadedKey {
         let key = try call.services.keys.key(name)

@@ -37,7 +37,8 @@ package struct KeyCheck<Origin: RequestOrigin> {
 
     package init(_ origin: Origin, _ rights: CallerRights, _ key: LoadedKey, _ use: KeyUse) {
         facts = RequestFacts(call: origin, rights: rights, resource: nil) { _ in nil }
-        (self.key, self.use) = (key, use)
+        self.key = key
+        self.use = use
     }
 
     package func decide(_ action: Action) throws(APIError) -> Verdict {
@@ -98,7 +99,8 @@ package struct KeyCheck<Origin: RequestOrigin> {
     }
 
     private func decide(_ action: Action, on name: ResourceName, by policy: Policy) throws(APIError) -> Verdict {
-        var (isSameForAllCalls, usesEncryptionContext) = (true, false)
+        var isSameForAllCalls = true
+        var usesEncryptionContext = false
         var failure: APIError?
         let request = AccessRequest(caller: facts.rights.caller, action: action, resource: name)
         let decision = facts.rights.policies.decide(request, resourcePolicy: policy) { conditionKey in

@@ -9,7 +9,9 @@ final class KeyResource: CapabilityResource {
     private let key: LoadedKey
     private let use: KeyUse
 
-    init(_ key: LoadedKey, _ use: KeyUse) { (self.key, self.use) = (key, use) }
+    init(_ key: LoadedKey, _ use: KeyUse) { 
+    self.key = key
+    self.use = use }
 
     func canRestrictRoot(_ call: Call) -> Bool { true }
 

@@ -13,7 +13,9 @@ package struct KeyUse: Sendable {
         let context: @Sendable () -> EncryptionContext
 
         package init(_ service: String, in region: String, context: @escaping @Sendable () -> EncryptionContext) {
-            (self.service, self.region, self.context) = (service, region, context)
+            self.service = service
+            self.region = region
+            self.context = context
         }
     }
 

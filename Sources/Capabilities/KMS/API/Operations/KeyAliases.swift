@@ -73,7 +73,9 @@ extension KMS {
             let keyID: String?
             let paging: KMSPaging
 
-            init(reading members: inout Members) { (keyID, paging) = (members.optional("KeyId", KMSShapes.keyID), KMSPaging(reading: &members)) }
+            init(reading members: inout Members) { 
+            keyID = members.optional("KeyId", KMSShapes.keyID)
+            paging = KMSPaging(reading: &members) }
         }
 
         static func subject(of input: Input, _ call: Call) -> AnyResource { AnyResource() }

@@ -40,7 +40,8 @@ extension KMS {
         static func perform(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
             if input.tags?.isEmpty == false { try call.authorize(Action("kms:TagResource"), on: subject(of: input, call)) }
             try checkKeyType(input)
-            let (basis, inventory) = (try call.services.authorizer.rights(of: call).basis, call.services.keys.inventory)
+            let basis = try call.services.authorizer.rights(of: call).basis
+            let inventory = call.services.keys.inventory
             // The count includes the default keys.
             guard try inventory.keyCount(basis) <= keysPerAccountMax else {
                 throw APIError(.limitExceeded, "An account can have \(keysPerAccountMax) keys, those that are pending deletion included.")

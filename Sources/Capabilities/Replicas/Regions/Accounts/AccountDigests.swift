@@ -83,7 +83,8 @@ extension ByteReader {
     mutating func accountSummaries() throws(DecodingFailure) -> [AccountSummary]? {
         guard try flag() else { return nil }
         return try list(max: AccountSummary.countMax) { reader throws(DecodingFailure) in
-            let (account, digest) = (try reader.accountNumber(), try reader.digest())
+            let account = try reader.accountNumber()
+            let digest = try reader.digest()
             let keys = try reader.list(max: AccountSummary.rootKeysMax) { reader throws(DecodingFailure) in
                 (try reader.accessKeyID(), try reader.flag())
             }

@@ -14,7 +14,8 @@ extension RegionHandler {
     package func accounts() async throws -> SharedAccounts {
         try await localCluster.handle.catchUp()
         let store = localCluster.store
-        let (known, ties) = (try store.accountsHome(), Dictionary(uniqueKeysWithValues: try store.accountSyncStates().map { ($0.account, $0.tie) }))
+        let known = try store.accountsHome()
+        let ties = Dictionary(uniqueKeysWithValues: try store.accountSyncStates().map { ($0.account, $0.tie) })
         return SharedAccounts(home: known, accounts: try store.accounts().map { ($0, ties[$0]) })
     }
 

@@ -59,12 +59,14 @@ struct RemoteAccount: Sendable {
         existsRemotely = true
         for key in keys { rootKeys[key.id] = key.isActive }
 
-        var (part, byteCount) = (AccountPart(isFirst: true, isLast: false, rows: [], rootKeys: []), 0)
+        var part = AccountPart(isFirst: true, isLast: false, rows: [], rootKeys: [])
+        var byteCount = 0
         func makeRoom(for size: Int) {
             let count = part.rows.count + part.rootKeys.count
             if count == StateLimits.identityRowsPerChangeMax || count > 0 && byteCount + size > Self.partBytesMax {
                 parts.append(part)
-                (part, byteCount) = (AccountPart(isFirst: false, isLast: false, rows: [], rootKeys: []), 0)
+                part = AccountPart(isFirst: false, isLast: false, rows: [], rootKeys: [])
+                byteCount = 0
             }
             byteCount += size
         }

@@ -55,7 +55,8 @@ struct PairingClient: Sendable {
             try TLSContext.joinClient(authorities: [authority], applicationProtocol: RegionProtocol.pairing) { PeerIdentity(certificate: $0) != nil }
                 .makeJoinSession()
         }
-        let (proofs, request) = (PairingProof(token: token), PairingRequest(to: region, from: caller).encode())
+        let proofs = PairingProof(token: token)
+        let request = PairingRequest(to: region, from: caller).encode()
         let proof = proofs.proof(of: request, to: link.certificate.publicKeySHA256)
         let message = PairingMessage(tokenID: proofs.tokenID, proof: proof, content: request)
         let answer = try await link.send(RegionFrame(kind: .pair, body: message.encode()), within: Self.answerTimeout)

@@ -100,7 +100,8 @@ struct Outbox: Sendable {
         let compared = comparesDigests ? pending.compactMap { delivery in CopyDigest(delivery).map { (delivery, $0) } } : []
         if cursor == 0 { comparesDigests = false }
         guard !compared.isEmpty else { return try await prepareDelivery(pending) }
-        (batch, heldDeliveries) = (compared.map(\.0), pending)
+        batch = compared.map(\.0)
+        heldDeliveries = pending
         return Delivery(session: session, subject: .digests, batch: CopyDigest.encode(compared.map(\.1)))
     }
 
@@ -109,7 +110,8 @@ struct Outbox: Sendable {
         let indices = pending.indices.filter { pending[$0].requester != nil }
         guard !indices.isEmpty else { return try await copiesDelivery(of: pending) }
         guard supportsProtectionUpdates else { return try await copiesDelivery(of: pending.map { localCluster.authorizeBlindOverwrite($0) }) }
-        (heldDeliveries, forcedIndices) = (pending, indices)
+        heldDeliveries = pending
+        forcedIndices = indices
         return Delivery(session: session, subject: .occupants, batch: OccupantsQuery.encodeRequest(indices.map { pending[$0].key }))
     }
 
@@ -135,7 +137,8 @@ struct Outbox: Sendable {
     }
 
     private mutating func copiesDelivery(of pending: [PendingDelivery]) async throws -> Delivery? {
-        (batch, heldDeliveries) = ([], [])
+        batch = []
+        heldDeliveries = []
         var copies: [SecretCopy<SecretBytes>] = []
         batch.reserveCapacity(pending.count)
         copies.reserveCapacity(pending.count)
@@ -169,7 +172,8 @@ struct Outbox: Sendable {
         if didSendProtections {
             guard results.count == blocked.count else { throw DecodingFailure.unknownValue }
             let settled = blocked.compactMap { delivery, result in result.map { (delivery, $0) } }
-            (blocked, didSendProtections) = ([], false)
+            blocked = []
+            didSendProtections = false
             return try await proposeSettlements(settled)
         }
         guard results.count == batch.count else { throw DecodingFailure.unknownValue }

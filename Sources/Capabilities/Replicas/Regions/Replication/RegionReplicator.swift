@@ -32,7 +32,8 @@ package struct RegionReplicator: LeaderTask {
     private func serveRegions() async {
         while !Task.isCancelled {
             do {
-                let (regions, own) = (try dialableRegions(), ownAuthorities)
+                let regions = try dialableRegions()
+                let own = ownAuthorities
                 await withDiscardingTaskGroup { group in
                     for region in regions { group.addTask { await serve(region) } }
                     // Run until a region is paired or removed, its addresses change, or either side's CA bundle

@@ -40,7 +40,10 @@ struct GreetingResponse: Equatable {
     init(decoding body: ByteBuffer) throws(DecodingFailure) {
         self = try ByteReader.decode(body.readableBytesSpan) { reader throws(DecodingFailure) in
             defer { reader.skipRest() }
-            let (dialsCaller, endpoints, members, level) = (try reader.flag(), try reader.endpoints(), try reader.regionMembers(), reader.regionLevel())
+            let dialsCaller = try reader.flag()
+            let endpoints = try reader.endpoints()
+            let members = try reader.regionMembers()
+            let level = reader.regionLevel()
             let update = try reader.authorityUpdate(at: level)
             return GreetingResponse(dialsCaller: dialsCaller, endpoints: endpoints, members: members, level: level, authorities: update)
         }
@@ -67,7 +70,8 @@ extension GreetingRequest {
     init(decoding body: ByteBuffer) throws(DecodingFailure) {
         self = try ByteReader.decode(body.readableBytesSpan) { reader throws(DecodingFailure) in
             defer { reader.skipRest() }
-            let (members, level) = (try reader.regionMembers(), reader.regionLevel())
+            let members = try reader.regionMembers()
+            let level = reader.regionLevel()
             return GreetingRequest(members: members, level: level, authorities: try reader.authorityUpdate(at: level))
         }
     }

@@ -86,7 +86,8 @@ extension StateStore {
             throw DeliveryResult(failure)
         }
         guard var copy = try? decryptDelivery(pending.delivery) else { throw DeliveryResult.unreadable }
-        (copy.account, copy.secret) = (pending.replica.account, pending.replica.reference)
+        copy.account = pending.replica.account
+        copy.secret = pending.replica.reference
         return .copy(pending.primary.reference, position: pending.delivery.position, encrypt(copy, under: material))
     }
 
@@ -94,7 +95,10 @@ extension StateStore {
 
     private func pendingChange(for pair: AccountPair, in txn: borrowing ReadTransaction) throws -> SecretCopy<EncryptedValue>.Change {
         var content = try content(of: pair.primary, in: txn) { _ in true }
-        (content.kmsKeyID, content.tags, content.policy, content.rotation) = (nil, nil, nil, nil)
+        content.kmsKeyID = nil
+        content.tags = nil
+        content.policy = nil
+        content.rotation = nil
         var replica = pair.replica
         try loadVersions(into: &replica, in: txn)
         if case .usable(let key) = try replicaKey(of: replica, in: txn) {

@@ -71,7 +71,8 @@ extension Transition {
         try store.loadVersions(into: &replica, in: txn)
         guard try hasAllValues(content.versions, with: replica, under: key, in: txn) else { return .done }
         let original = replica
-        (replica.description, replica.type) = (content.description, content.type)
+        replica.description = content.description
+        replica.type = content.type
         try setVersions(of: &replica, to: content.versions, under: key, in: &txn)
         if replica != original {
             replica.touch(at: mutation.at)
@@ -93,12 +94,14 @@ extension Transition {
 
     private mutating func recordCopyResult(_ pair: AccountPair, at position: UInt64, _ result: DeliveryResult, in txn: inout WriteTransaction) throws {
         var association = pair.association
-        (association.position, association.result) = (position, result)
+        association.position = position
+        association.result = result
         try link(pair.primary, .primary(association), in: &txn)
         // The result determines the `DeliveryGroup` of the pending row, so mark the row as changed.
         let deliveryKey = StateKeys.delivery(to: AccountLink.queueName, secret: pair.primary.number)
         tables.deliveries.changedRows.recordChange(deliveryKey.span.bytes, at: index)
-        let (primary, error) = (arn(pair.primary), result == .done ? nil : "\(result)")
+        let primary = arn(pair.primary)
+        let error = result == .done ? nil : "\(result)"
         note("ReplicationSent", on: primary, ["replica": association.replica.description, "role": association.role], error: error)
         note("ReplicationReceived", on: association.replica, ["primary": primary.description], error: error)
     }

@@ -29,7 +29,10 @@ package struct AccountPart: Equatable, Sendable {
     package var rootKeys: [PutAccessKey]
 
     package init(isFirst: Bool, isLast: Bool, rows: [ChangeIdentities.Row], rootKeys: [PutAccessKey]) {
-        (self.isFirst, self.isLast, self.rows, self.rootKeys) = (isFirst, isLast, rows, rootKeys)
+        self.isFirst = isFirst
+        self.isLast = isLast
+        self.rows = rows
+        self.rootKeys = rootKeys
     }
 }
 

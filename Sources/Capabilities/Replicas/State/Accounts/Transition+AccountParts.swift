@@ -32,7 +32,8 @@ extension Transition {
 
     /// Limits the staged rows, so that a region that never sends the last part cannot fill this region's disk.
     private func hasRoom(for part: AccountPart, in txn: borrowing WriteTransaction) throws -> Bool {
-        var (count, byteCount) = (part.rows.count, part.rows.reduce(0) { $0 + $1.key.count + ($1.content?.count ?? 0) })
+        var count = part.rows.count
+        var byteCount = part.rows.reduce(0) { $0 + $1.key.count + ($1.content?.count ?? 0) }
         try tables.regions.raw.forEach(prefix: StateKeys.stagedRows.span.bytes, in: txn) { _, row in
             count += 1
             byteCount += row.byteCount

@@ -52,7 +52,8 @@ extension StateStore {
                 SecretKey(account: try reader.account(), name: try reader.name())
             }
         }
-        var (entries, count): ([UInt8], Int) = ([], 0)
+        var entries: [UInt8] = []
+        var count: Int = 0
         for key in keys where entries.count < StateLimits.deliveryBytesMax {
             entries.write(optional: try occupant(of: key, for: region)) { $0.write(occupant: $1) }
             count += 1
@@ -74,7 +75,9 @@ extension ByteWriter {
 
 extension ByteReader {
     fileprivate mutating func occupant(of key: SecretKey, in scope: ARNScope) throws(DecodingFailure) -> SecretProtection {
-        let (suffix, primaryRegion, copied) = (try suffix(), try regionName(), try copiedProtection())
+        let suffix = try suffix()
+        let primaryRegion = try regionName()
+        let copied = try copiedProtection()
         return SecretProtection(
             arn: scope.arn(account: key.account, SecretReference(name: key.name, suffix: suffix)), primaryRegion: primaryRegion, type: copied.type,
             tags: copied.tags ?? [], policy: copied.policy, rotationFunction: try optionalText(max: StateLimits.functionARNBytesMax))

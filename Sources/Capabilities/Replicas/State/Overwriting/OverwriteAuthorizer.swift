@@ -40,7 +40,8 @@ extension PendingDelivery {
     package mutating func allowOverwrite(of occupant: SecretProtection?) {
         requester = nil
         guard case .stored(var content) = copy.change else { return }
-        (content.claim, content.replaces) = (.replace, occupant?.identity)
+        content.claim = .replace
+        content.replaces = occupant?.identity
         copy.change = .stored(content)
     }
 

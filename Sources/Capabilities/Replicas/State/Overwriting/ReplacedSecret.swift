@@ -45,7 +45,9 @@ extension ReplacedSecret {
     init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
-            let (region, time, policy) = (try reader.regionName(), try reader.timestamp(), try reader.optionalText(max: StateLimits.policyBytesMax))
+            let region = try reader.regionName()
+            let time = try reader.timestamp()
+            let policy = try reader.optionalText(max: StateLimits.policyBytesMax)
             let record = try reader.rest()
             return ReplacedSecret(record: try SecretRecord(decoding: record.span.bytes), policy: policy, region: region, replacedAt: time)
         }

@@ -46,7 +46,8 @@ extension Transition {
 
     /// Destroys the replaced secret with that ARN, if its recovery window has ended.
     mutating func purgeReplaced(_ secret: SecretReference, in txn: inout WriteTransaction) throws {
-        let (account, now) = (mutation.account, mutation.at)
+        let account = mutation.account
+        let now = mutation.at
         var due: ReplacedSecret?
         try store.forEachReplacedSecret(in: txn) { replaced in
             guard replaced.deletionDate <= now else { return .stop }

@@ -11,7 +11,8 @@ extension StateStore {
     package func functions(of account: AccountID, after name: String = "", limit: Int = .max) throws -> [StoredFunction] {
         try environment.read { txn in
             var found: [StoredFunction] = []
-            let (prefix, start) = (StateKeys.account(account), FunctionKey(account: account, name: name).rowKey.array)
+            let prefix = StateKeys.account(account)
+            let start = FunctionKey(account: account, name: name).rowKey.array
             try tables.functions.raw.forEach(prefix: prefix.span.bytes, from: .after(start), in: txn) { key, sealed in
                 found.append(try function(in: try keyring.openRecord(sealed, table: tables.functions.name, key: key)))
                 return found.count < limit ? .continue : .stop
@@ -27,10 +28,12 @@ extension StateStore {
     /// limit.
     package func hasRoom(for key: FunctionKey, codeByteCount: Int, functionsMax: Int, codeByteCountMax: Int) throws -> Bool {
         try environment.read { txn -> Bool in
-            let (prefix, ownRowKey) = (StateKeys.account(key.account), key.rowKey.array)
+            let prefix = StateKeys.account(key.account)
+            let ownRowKey = key.rowKey.array
             let partCountMax = (codeByteCountMax - codeByteCount) / StateLimits.functionPayloadBytesMax
             let mustCountCode = try tables.code.raw.count(in: txn) > partCountMax
-            var (count, partCount) = (0, 0)
+            var count = 0
+            var partCount = 0
             try tables.functions.raw.forEach(prefix: prefix.span.bytes, in: txn) { row, sealed in
                 guard !row.withUnsafeBytes({ $0.elementsEqual(ownRowKey) }) else { return .continue }
                 count += 1

@@ -8,7 +8,9 @@ package struct FunctionKey: Equatable, Sendable {
     package var account: AccountID
     package var name: String
 
-    package init(account: AccountID, name: String) { (self.account, self.name) = (account, name) }
+    package init(account: AccountID, name: String) { 
+    self.account = account
+    self.name = name }
 
     /// Extracts NAME, the seventh field of `arn:aws:lambda:REGION:ACCOUNT:function:NAME`.
     static func name(in arn: String) -> String {
@@ -48,7 +50,10 @@ package struct StoredFunction: Equatable, Sendable {
     package var code: CodeID?
     package var content: [UInt8]
 
-    package init(revision: VersionID, code: CodeID?, content: [UInt8]) { (self.revision, self.code, self.content) = (revision, code, content) }
+    package init(revision: VersionID, code: CodeID?, content: [UInt8]) { 
+    self.revision = revision
+    self.code = code
+    self.content = content }
 }
 
 /// A change to the functions of the mutation's account, or to their invocations.

@@ -18,7 +18,9 @@ package struct ChangeSecretKey: Equatable, Sendable {
     package var changedAt: Timestamp?
 
     package init(_ update: UpdateSecret, rewrappedKeys: [RewrappedKey] = [], changedAt: Timestamp? = nil) {
-        (self.update, self.rewrappedKeys, self.changedAt) = (update, rewrappedKeys, changedAt)
+        self.update = update
+        self.rewrappedKeys = rewrappedKeys
+        self.changedAt = changedAt
     }
 }
 

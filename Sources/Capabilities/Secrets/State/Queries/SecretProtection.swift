@@ -15,8 +15,12 @@ package struct SecretProtection: Equatable, Sendable {
     package var rotationFunction: String?
 
     package init(arn: SecretARN, primaryRegion: String, type: String?, tags: [Tag], policy: String?, rotationFunction: String?) {
-        (self.arn, self.primaryRegion, self.type) = (arn, primaryRegion, type)
-        (self.tags, self.policy, self.rotationFunction) = (tags, policy, rotationFunction)
+        self.arn = arn
+        self.primaryRegion = primaryRegion
+        self.type = type
+        self.tags = tags
+        self.policy = policy
+        self.rotationFunction = rotationFunction
     }
 
     /// A hash of the mutable attributes: an authorization decision stays valid for as long as it is unchanged. `apply`

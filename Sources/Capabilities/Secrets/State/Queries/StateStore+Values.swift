@@ -81,7 +81,8 @@ extension StateStore {
     private func withValue<Output>(
         of selection: VersionSelection, _ selector: VersionSelector, in txn: borrowing ReadTransaction, _ body: (StoredVersion, LentValue) -> Output
     ) throws -> Result<Output, StoreFailure> {
-        let (head, table) = (selection.head, tables.values)
+        let head = selection.head
+        let table = tables.values
         guard head.deletion == nil else { return .failure(.secretMarkedForDeletion) }
         guard let version = try selection.version ?? deprecatedVersion(selector.id, of: head, in: txn) else {
             return .failure(selector.id.map { .versionNotFound($0) } ?? .labelNotFound(selector.label ?? .current))

@@ -65,7 +65,8 @@ package struct VersionIndex: Equatable, Sendable {
 
     func mayContain(_ mark: UInt32) -> Bool {
         bytes.withUnsafeBytes { bytes in
-            let (high, low) = (UInt8(mark >> 24), UInt8(truncatingIfNeeded: mark >> 16))
+            let high = UInt8(mark >> 24)
+            let low = UInt8(truncatingIfNeeded: mark >> 16)
             var offset = 0
             while offset < bytes.count {
                 if bytes[offset] == high, bytes[offset + 1] == low { return true }
@@ -81,7 +82,8 @@ package struct VersionIndex: Equatable, Sendable {
 
     var entries: [Entry] {
         let entries = try? ByteReader.decode(bytes.span.bytes) { reader throws(DecodingFailure) in
-            var (entries, last): ([Entry], UInt64) = ([], 0)
+            var entries: [Entry] = []
+            var last: UInt64 = 0
             while !reader.isAtEnd { entries.append(try reader.versionIndexEntry(after: &last)) }
             return entries
         }
@@ -130,7 +132,8 @@ extension ByteReader {
 
     fileprivate mutating func versionIndexEntry(after last: inout UInt64) throws(DecodingFailure) -> VersionIndex.Entry {
         let mark: UInt16 = try number()
-        let (rowDelta, valueDelta) = (UInt64(try longCount()), UInt64(try longCount()))
+        let rowDelta = UInt64(try longCount())
+        let valueDelta = UInt64(try longCount())
         guard rowDelta > 0, valueDelta > 0, valueDelta <= last + rowDelta else { throw .unknownValue }
         last += rowDelta
         return VersionIndex.Entry(mark: mark, rowNumber: last, valueNumber: last - valueDelta)

@@ -58,7 +58,8 @@ extension Transition {
 
     private mutating func replaceDataKey(_ rewrappedKey: ChangeSecretKey.RewrappedKey, of version: SecretVersion, in txn: inout WriteTransaction) throws {
         guard var value = try store.encryptedValue(of: version, in: txn) else { return }
-        (value.keyReference, value.wrappedDataKey) = (rewrappedKey.keyReference, rewrappedKey.wrappedDataKey[...])
+        value.keyReference = rewrappedKey.keyReference
+        value.wrappedDataKey = rewrappedKey.wrappedDataKey[...]
         try replaceValue(of: version, by: value, in: &txn)
     }
 }

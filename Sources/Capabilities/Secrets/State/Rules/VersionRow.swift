@@ -122,7 +122,8 @@ extension Transition {
     mutating func saveVersions(of record: inout SecretRecord, in txn: inout WriteTransaction) throws {
         guard case .separateRows = record.others else { return }
         for position in record.versions.indices {
-            let (number, isLabelled) = (record.versions[position].rowNumber, record.versions[position].isLabelled)
+            let number = record.versions[position].rowNumber
+            let isLabelled = record.versions[position].isLabelled
             if !isLabelled {
                 let number = number ?? takeValueNumber()
                 record.versions[position].rowNumber = number
